@@ -297,7 +297,7 @@ func newRenewedBucket(t *testing.T) string {
 	b, err := bucket.OpenDir(dir)
 	assert.NoError(t, err)
 	renew := func() error {
-		lease := fmt.Sprintf(`{"version": "%d", "cluster": "c", "mark": "m"}`, time.Now().UnixNano())
+		lease := fmt.Sprintf(`{"version": "%d", "cluster": "c", "generation": "m"}`, time.Now().UnixNano())
 		return b.Put(context.Background(), "owner", strings.NewReader(lease), int64(len(lease)))
 	}
 	assert.NoError(t, renew())

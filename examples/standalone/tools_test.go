@@ -99,7 +99,7 @@ func TestTakeBucket_Replaced(t *testing.T) {
 
 	_ = node.Process.Kill()
 	_ = node.Wait()
-	lease := `{"version": "v", "cluster": "new", "mark": "m", "replaced": ["` + id + `"]}`
+	lease := `{"version": "v", "cluster": "new", "generation": "m", "replaced": ["` + id + `"]}`
 	assert.NoError(t, os.WriteFile(filepath.Join(files, "owner"), []byte(lease), 0o600))
 
 	start()

@@ -79,7 +79,7 @@ func fillBucket(t *testing.T, objects string) *buckettest.Memory {
 
 func putLease(t *testing.T, b bucket.Bucket, l fencing.Lease) {
 	l.Version = rand.Text()
-	l.Mark = rand.Text()
+	l.Generation = rand.Text()
 	data := must.Get(json.Marshal(l))
 	must.Do(b.Put(t.Context(), "owner", bytes.NewReader(data), int64(len(data))))
 }

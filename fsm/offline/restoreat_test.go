@@ -62,12 +62,12 @@ func newFakeCluster(t *testing.T) (*fakeCluster, backup.Base) {
 // setOwner stores the lease of a cluster that has shut down.
 func setOwner(b *buckettest.Memory, clusterID string) {
 	data := must.Get(json.Marshal(fencing.Lease{
-		Version:  clusterID,
-		Cluster:  clusterID,
-		Mark:     clusterID,
-		Time:     second(0),
-		Complete: second(0),
-		Released: true,
+		Version:    clusterID,
+		Cluster:    clusterID,
+		Generation: clusterID,
+		Time:       second(0),
+		Complete:   second(0),
+		Released:   true,
 	}))
 	must.Do(b.Put(context.Background(), "owner", bytes.NewReader(data), int64(len(data))))
 }

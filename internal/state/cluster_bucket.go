@@ -2,28 +2,29 @@ package state
 
 import "example.com/chat/internal/state/fsmpb"
 
-// BucketMark returns the random name that identifies the bucket, and the
-// ID of the cluster that has made this mark. Both are empty if there is none.
-func (v *View) BucketMark() (name, clusterID string, err error) {
-	var mark fsmpb.BucketMark
-	v.get(bucketMarkKey(), &mark)
-	return mark.Name, mark.ClusterId, v.err
+// BucketGeneration returns the random ID that the lease in the cluster's bucket
+// also has, and the ID of the cluster that has made this generation. Both are
+// empty if the cluster has never had a bucket.
+func (v *View) BucketGeneration() (id, clusterID string, err error) {
+	var generation fsmpb.BucketGeneration
+	v.get(bucketGenerationKey(), &generation)
+	return generation.Id, generation.ClusterId, v.err
 }
 
-// replaceBucketMark compares and swaps the mark, so that only one wins among
-// nodes that see different buckets.
-func (t *tx) replaceBucketMark(c *ReplaceBucketMark) *Result {
-	if c.Name == "" || len(c.Name) > maxBucketMarkSize {
-		return invalidSize("name", maxBucketMarkSize)
+// replaceBucketGeneration compares and swaps the generation, so that only one
+// wins among nodes that see different buckets.
+func (t *tx) replaceBucketGeneration(c *ReplaceBucketGeneration) *Result {
+	if c.Id == "" || len(c.Id) > maxBucketGenerationSize {
+		return invalidSize("id", maxBucketGenerationSize)
 	}
 
-	var mark fsmpb.BucketMark
-	t.get(bucketMarkKey(), &mark)
-	if mark.Name == c.OldName && (c.Term == 0 || c.Term == t.batch.meta.Term) {
-		t.put(bucketMarkKey(), &fsmpb.BucketMark{Name: c.Name, ClusterId: t.batch.meta.ClusterId})
+	var generation fsmpb.BucketGeneration
+	t.get(bucketGenerationKey(), &generation)
+	if generation.Id == c.OldId && (c.Term == 0 || c.Term == t.batch.meta.Term) {
+		t.put(bucketGenerationKey(), &fsmpb.BucketGeneration{Id: c.Id, ClusterId: t.batch.meta.ClusterId})
 	}
 	return &Result{}
 }
 
-// maxBucketMarkSize limits the name of the mark, in bytes.
-const maxBucketMarkSize = 64
+// maxBucketGenerationSize limits the ID of a generation, in bytes.
+const maxBucketGenerationSize = 64

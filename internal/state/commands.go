@@ -79,9 +79,9 @@ type (
 	ExpireOperations           = fsmpb.ExpireOperations
 	UpdateNotificationSettings = fsmpb.UpdateNotificationSettings
 
-	InterruptMessages = fsmpb.InterruptMessages
-	ReplaceBucketMark = fsmpb.ReplaceBucketMark
-	ReplaceBackupKey  = fsmpb.ReplaceBackupKey
+	InterruptMessages       = fsmpb.InterruptMessages
+	ReplaceBucketGeneration = fsmpb.ReplaceBucketGeneration
+	ReplaceBackupKey        = fsmpb.ReplaceBackupKey
 
 	ExtendBackupWindow = fsmpb.ExtendBackupWindow
 
@@ -212,7 +212,7 @@ var commandKinds, kindsByPayload = byKind(
 	newKind((*tx).verifyState, commandKind{noSession: true, compares: true}),
 	newKind((*tx).removeServers, commandKind{noSession: true}),
 	newKind((*tx).keepServers, commandKind{noSession: true}),
-	newKind((*tx).replaceBucketMark, commandKind{noSession: true}),
+	newKind((*tx).replaceBucketGeneration, commandKind{noSession: true}),
 	newKind((*tx).extendBackupWindow, commandKind{noSession: true}),
 	newKind((*tx).replaceBackupKey, commandKind{noSession: true}),
 	newKind((*tx).updateMessage, commandKind{notifies: true, addsData: true}),

@@ -17,26 +17,26 @@ import (
 
 // model implements the rules of the state in the simplest way, with maps.
 type model struct {
-	lastID      uint64 // of accounts, sessions and rooms
-	accounts    map[uint64]*modelAccount
-	accountIDs  map[string]uint64 // by name, without deleted accounts
-	rooms       map[uint64]*modelRoom
-	heldNames   map[string]int64     // the time at which the account was deleted
-	heldRooms   map[string]modelHold // by skeleton
-	publicRooms map[string]uint64    // by skeleton
-	directRooms map[[2]uint64]uint64 // by both accounts, in ascending order
-	done        map[string]*Result   // by operation ID
-	saved       map[string]bool      // by account, room and number of the message
-	nowMS       int64
-	bucketMark  string
-	window      modelWindow
-	backupKey   string
-	removed     []string // ID of each removed server and its operator, in the order of the marks
-	index       uint64   // of the current entry
-	sinks       map[string]*modelSink
-	reports     []uint64
-	files       map[string]*modelFile
-	settings    *Settings // nil for the defaults, whose edit window is longer than the test
+	lastID           uint64 // of accounts, sessions and rooms
+	accounts         map[uint64]*modelAccount
+	accountIDs       map[string]uint64 // by name, without deleted accounts
+	rooms            map[uint64]*modelRoom
+	heldNames        map[string]int64     // the time at which the account was deleted
+	heldRooms        map[string]modelHold // by skeleton
+	publicRooms      map[string]uint64    // by skeleton
+	directRooms      map[[2]uint64]uint64 // by both accounts, in ascending order
+	done             map[string]*Result   // by operation ID
+	saved            map[string]bool      // by account, room and number of the message
+	nowMS            int64
+	bucketGeneration string
+	window           modelWindow
+	backupKey        string
+	removed          []string // ID of each removed server and its operator, in the order of the marks
+	index            uint64   // of the current entry
+	sinks            map[string]*modelSink
+	reports          []uint64
+	files            map[string]*modelFile
+	settings         *Settings // nil for the defaults, whose edit window is longer than the test
 
 	importedRooms, importedUsers map[string]uint64 // of the first import, by key and by name
 
@@ -246,11 +246,11 @@ func (m *model) applyPayload(actor Actor, payload proto.Message, r *Result) fsmp
 	case *DeleteReports:
 		m.reports = slices.DeleteFunc(m.reports, func(id uint64) bool { return slices.Contains(p.Reports, id) })
 		return 0
-	case *ReplaceBucketMark:
-		if p.Name == "" {
+	case *ReplaceBucketGeneration:
+		if p.Id == "" {
 			return fsmpb.Reason_REASON_INVALID
-		} else if p.OldName == m.bucketMark {
-			m.bucketMark = p.Name
+		} else if p.OldId == m.bucketGeneration {
+			m.bucketGeneration = p.Id
 		}
 		return 0
 	case *ExtendBackupWindow:

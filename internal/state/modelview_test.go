@@ -22,8 +22,8 @@ func (m *model) checkViews(h *harness) {
 	if got := h.state.BackupWindow(); got.Duration.Milliseconds() != m.window.ms || got.Revision != m.window.changes {
 		h.t.Fatalf("the backup window is %+v, want %+v", got, m.window)
 	}
-	if got, _, err := v.BucketMark(); got != m.bucketMark || err != nil {
-		h.t.Fatalf("the mark of the bucket is %q, %v, want %q", got, err, m.bucketMark)
+	if got, _, err := v.BucketGeneration(); got != m.bucketGeneration || err != nil {
+		h.t.Fatalf("the generation of the bucket is %q, %v, want %q", got, err, m.bucketGeneration)
 	}
 	if got, _, err := v.BackupKey(); got != m.backupKey || err != nil {
 		h.t.Fatalf("the backup key is %q, %v, want %q", got, err, m.backupKey)

@@ -16,45 +16,45 @@ const (
 	keyName    = 'n' // finds an account by its name
 	// marks the names that look like the name of an account, or of a deleted
 	// account
-	keySkeleton     = 'k'
-	keySession      = 's' // finds the sessions of an account
-	keyToken        = 't' // finds a session by its token
-	keyPushToken    = 'T' // finds the one session that has a push token
-	keyRoom         = 'r' // name, last message number, position of the last event
-	keyPublic       = 'p' // finds a public room by its name
-	keyRoomKey      = 'K' // finds a room of the application by its key
-	keyDirect       = 'd' // finds the direct room of two accounts
-	keyMember       = 'b' // where an account joined or left a room, and its read marker
-	keyRoster       = 'B' // finds the current members of a room
-	keySeniority    = 'j' // finds the members of a public or private room in the order of joining
-	keyActive       = 'v' // rooms of an account that are not archived
-	keyMessage      = 'M' // history of a room
-	keyRoomEvent    = 'E' // changes in a room other than new messages
-	keyHide         = 'h' // marks a message that an account has hidden
-	keyHidden       = 'H' // events of an account that hid messages
-	keyOperation    = 'o' // results of commands, for retries
-	keyRemoved      = 'x' // servers that an operator has removed from the cluster
-	keyBucketMark   = 'Q' // identifies the bucket of the cluster
-	keyBackupKey    = 'Y' // fingerprint of the key that encrypts backups
-	keyRole         = 'l' // finds the accounts that are moderators of a room, or invited or banned
-	keyInvitation   = 'i' // finds the open invitations of an account
-	keyDetails      = 'c' // display name, topic, avatar and data of a room
-	keyList         = 'L' // finds messages of a room or an account by a property, see record_keys.go
-	keyReactions    = 'y' // reactions of an account to a message
-	keyProfile      = 'P' // display name, avatar and data of an account
-	keyAccountEvent = 'A' // changes that only one account receives
-	keyFollower     = 'f' // where an account began to follow a thread, and its read marker
-	keyFollowed     = 'F' // finds the threads that an account follows
-	keyReport       = 'R' // complaint with copies of messages
-	keySinks        = 'S' // positions of the sinks
-	keySinkEvents   = 'O' // events that are kept for sinks
-	keySettings     = 'g' // settings of the cluster
-	keyUsage        = 'u' // bytes that an account or a pool stores, see quota.go
-	keyImported     = 'I' // finds an imported message by its ID in the source
-	keyImportSource = 'J' // remembers the rooms and members of imports, also deleted ones
-	keyFile         = 'D' // object in the bucket, and where it is used
-	keyFileUsage    = 'U' // files of an account, a pool or the cluster, see file_quota.go
-	keyWords        = 'W' // hashes of the words of messages; derived data, see message_words.go
+	keySkeleton         = 'k'
+	keySession          = 's' // finds the sessions of an account
+	keyToken            = 't' // finds a session by its token
+	keyPushToken        = 'T' // finds the one session that has a push token
+	keyRoom             = 'r' // name, last message number, position of the last event
+	keyPublic           = 'p' // finds a public room by its name
+	keyRoomKey          = 'K' // finds a room of the application by its key
+	keyDirect           = 'd' // finds the direct room of two accounts
+	keyMember           = 'b' // where an account joined or left a room, and its read marker
+	keyRoster           = 'B' // finds the current members of a room
+	keySeniority        = 'j' // finds the members of a public or private room in the order of joining
+	keyActive           = 'v' // rooms of an account that are not archived
+	keyMessage          = 'M' // history of a room
+	keyRoomEvent        = 'E' // changes in a room other than new messages
+	keyHide             = 'h' // marks a message that an account has hidden
+	keyHidden           = 'H' // events of an account that hid messages
+	keyOperation        = 'o' // results of commands, for retries
+	keyRemoved          = 'x' // servers that an operator has removed from the cluster
+	keyBucketGeneration = 'Q' // identifies the bucket of the cluster
+	keyBackupKey        = 'Y' // fingerprint of the key that encrypts backups
+	keyRole             = 'l' // finds the accounts that are moderators of a room, or invited or banned
+	keyInvitation       = 'i' // finds the open invitations of an account
+	keyDetails          = 'c' // display name, topic, avatar and data of a room
+	keyList             = 'L' // finds messages of a room or an account by a property, see record_keys.go
+	keyReactions        = 'y' // reactions of an account to a message
+	keyProfile          = 'P' // display name, avatar and data of an account
+	keyAccountEvent     = 'A' // changes that only one account receives
+	keyFollower         = 'f' // where an account began to follow a thread, and its read marker
+	keyFollowed         = 'F' // finds the threads that an account follows
+	keyReport           = 'R' // complaint with copies of messages
+	keySinks            = 'S' // positions of the sinks
+	keySinkEvents       = 'O' // events that are kept for sinks
+	keySettings         = 'g' // settings of the cluster
+	keyUsage            = 'u' // bytes that an account or a pool stores, see quota.go
+	keyImported         = 'I' // finds an imported message by its ID in the source
+	keyImportSource     = 'J' // remembers the rooms and members of imports, also deleted ones
+	keyFile             = 'D' // object in the bucket, and where it is used
+	keyFileUsage        = 'U' // files of an account, a pool or the cluster, see file_quota.go
+	keyWords            = 'W' // hashes of the words of messages; derived data, see message_words.go
 )
 
 // recordKind describes one kind of record.
@@ -127,13 +127,13 @@ var recordKinds = [256]recordKind{
 		value:    new(fsmpb.Operation),
 		uncached: true,
 	},
-	keyRemoved:    {name: "RemovedServers", value: new(fsmpb.RemovedServers)},
-	keyBucketMark: {name: "BucketMark", value: new(fsmpb.BucketMark)},
-	keyBackupKey:  {name: "BackupKey", value: new(fsmpb.BackupKey)},
-	keyRole:       {name: "RoleInRoom", key: "room, role, account", keySize: 24},
-	keyInvitation: {name: "Invitation", key: "account, room", keySize: 16},
-	keyDetails:    {name: "RoomDetails", key: "room", keySize: 8, value: new(fsmpb.RoomDetails)},
-	keyList:       {name: "ListEntry", key: "owner, list, numbers", keySize: anySize},
+	keyRemoved:          {name: "RemovedServers", value: new(fsmpb.RemovedServers)},
+	keyBucketGeneration: {name: "BucketGeneration", value: new(fsmpb.BucketGeneration)},
+	keyBackupKey:        {name: "BackupKey", value: new(fsmpb.BackupKey)},
+	keyRole:             {name: "RoleInRoom", key: "room, role, account", keySize: 24},
+	keyInvitation:       {name: "Invitation", key: "account, room", keySize: 16},
+	keyDetails:          {name: "RoomDetails", key: "room", keySize: 8, value: new(fsmpb.RoomDetails)},
+	keyList:             {name: "ListEntry", key: "owner, list, numbers", keySize: anySize},
 	keyReactions: {
 		name:     "Reactions",
 		key:      "room, message number, account",

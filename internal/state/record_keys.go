@@ -22,7 +22,7 @@ func metaKey() []byte              { return []byte{keyMeta} }
 func settingsKey() []byte          { return []byte{keySettings} }
 func sinksKey() []byte             { return []byte{keySinks} }
 func removedServersKey() []byte    { return []byte{keyRemoved} }
-func bucketMarkKey() []byte        { return []byte{keyBucketMark} }
+func bucketGenerationKey() []byte  { return []byte{keyBucketGeneration} }
 func backupFingerprintKey() []byte { return []byte{keyBackupKey} }
 
 // Records by ID. The owner of a usage is an account or a pool. For files, it

@@ -153,8 +153,8 @@ func (u *Uploader) Drain(ctx context.Context) error {
 	applied := u.options.Replica.Applied()
 	u.awaitUpload(ctx, applied)
 
-	// The first upload of a single server adds an entry, for the mark of the
-	// bucket. Without that entry, the shutdown would not count as clean.
+	// The first upload of a single server adds an entry, for the generation of
+	// the bucket. Without that entry, the shutdown would not count as clean.
 	if u.options.Bucket.IsAlone() {
 		u.awaitUpload(ctx, u.options.Replica.Applied())
 	}

@@ -88,17 +88,17 @@ type Bucket struct {
 	mayBeOutdated atomic.Bool // compareWithBackup has run, and has not passed
 
 	// busy has an element while a goroutine reads or writes the lease.
-	busy   chan struct{}
-	holder holder
+	busy       chan struct{}
+	leaseState leaseState
 
 	mu          sync.Mutex        // guards the fields below
 	failure     error             // the last failure of the bucket, until Run finds that it works
 	mismatch    *cluster.Finding  // why the last check has rejected the bucket, or nil
 	replacement *cluster.Finding  // see Replaced
 	acceptedAt  time.Time         // the start of the last check, if it has succeeded
-	tenure      tenure            // zero unless this node renews the lease
+	streak      renewalStreak     // zero unless this node renews the lease
 	reported    map[string]string // see SetPlaces
-	named       map[string]string // Lease.Servers, as this node has last written it
+	listed      map[string]string // Lease.Servers, as this node has last written it
 }
 
 var _ bucket.Bucket = (*Bucket)(nil)
@@ -207,7 +207,7 @@ func (b *Bucket) List(ctx context.Context, prefix, after string) iter.Seq2[bucke
 
 // checkComplete fails if the absence of an object means nothing, because the
 // node sees the wrong bucket. A restored cluster may read the bucket of its
-// predecessor, and an heir that of the last owner.
+// predecessor, and so may a cluster that waits to take the lease over.
 func (b *Bucket) checkComplete(ctx context.Context) error {
 	if err := b.check(ctx, forRead); !errors.Is(err, errOtherCluster) && !errors.Is(err, errNoLease) {
 		return err

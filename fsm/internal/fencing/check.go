@@ -21,7 +21,7 @@ const (
 	// checkTime is how long a read of the lease permits changes. So a busy
 	// cluster notices within this time that it was replaced.
 	checkTime = 2 * time.Second
-	// leaderTime is how long a change waits for the leader to name this node in
+	// leaderTime is how long a change waits for the leader to list this node in
 	// the lease, or to renew it after an outage.
 	leaderTime = 5 * time.Second
 	// pollInterval is how often a node looks whether a renewal is due.
@@ -116,15 +116,15 @@ func (b *Bucket) MayDelete() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 
-	t := b.tenure
-	isCurrent := term > 0 && t.term == term && elapsed(t.last) < deleteTime
-	return isCurrent && time.Since(t.since) >= LeaseTime && !b.released.Load()
+	streak := b.streak
+	isCurrent := term > 0 && streak.term == term && elapsed(streak.last) < deleteTime
+	return isCurrent && time.Since(streak.since) >= LeaseTime && !b.released.Load()
 }
 
-func (b *Bucket) setTenure(t tenure) {
+func (b *Bucket) setStreak(streak renewalStreak) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.tenure = t
+	b.streak = streak
 }
 
 // SetPlaces tells a leader the places of the servers that have responded to it,
@@ -171,9 +171,9 @@ func (b *Bucket) Release(ctx context.Context) error {
 	}
 
 	return b.exclusively(ctx, func(ctx context.Context) error {
-		h := &b.holder
-		isOnlyWriter := b.IsAlone() && h.isCurrent && h.mark != ""
-		if h.lastWritten == "" && !isOnlyWriter {
+		ls := &b.leaseState
+		isOnlyWriter := b.IsAlone() && ls.isCurrent && ls.generation != ""
+		if ls.lastWritten == "" && !isOnlyWriter {
 			return nil
 		}
 		l, err := b.readLease(ctx)
@@ -183,13 +183,13 @@ func (b *Bucket) Release(ctx context.Context) error {
 
 		// The last write may be from before a restart, or may have arrived
 		// although it has failed for this node.
-		isOwn := l.Version == h.lastWritten || (isOnlyWriter && b.isNamed(l))
+		isOwn := l.Version == ls.lastWritten || (isOnlyWriter && b.listsThisNode(l))
 		if !isOwn {
 			return nil
 		}
 
-		if l.Mark == h.mark {
-			l.OldMark = nil
+		if l.Generation == ls.generation {
+			l.OldGeneration = nil
 		}
 		// Other nodes may have acknowledged changes that this one lacks.
 		_, now := b.options.Replica.Clock()
@@ -221,18 +221,18 @@ func (b *Bucket) Run(ctx context.Context) {
 	}
 }
 
-// hasNewPlace reports whether a server waits to be named in the lease.
+// hasNewPlace reports whether a server waits to be listed in the lease.
 func (b *Bucket) hasNewPlace() bool {
 	b.mu.Lock()
-	named := b.named
-	isDue := time.Since(b.tenure.last) >= time.Second // some services reject faster writes
+	listed := b.listed
+	isDue := time.Since(b.streak.last) >= time.Second // some services reject faster writes
 	b.mu.Unlock()
-	return isDue && !b.released.Load() && !maps.Equal(b.places(named), named)
+	return isDue && !b.released.Load() && !maps.Equal(b.places(listed), listed)
 }
 
 // pause returns the time until the next check, given the result of the last
-// one. A new tenure begins with short pauses, so that a conflict with another
-// writer ends soon.
+// one. A new streak of renewals begins with short pauses, so that a conflict
+// with another writer ends soon.
 func (b *Bucket) pause(err error, leading bool) time.Duration {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -244,7 +244,7 @@ func (b *Bucket) pause(err error, leading bool) time.Duration {
 	case !leading:
 		return RenewInterval
 	}
-	return min(max(time.Since(b.tenure.since), time.Second), RenewInterval)
+	return min(max(time.Since(b.streak.since), time.Second), RenewInterval)
 }
 
 // probe renews or reads the lease, and forgets the last failure if the bucket
@@ -311,7 +311,7 @@ func (b *Bucket) Replaced() error {
 // updateReplacement decides by a lease whether the node must reject clients. The
 // caller holds b.busy.
 func (b *Bucket) updateReplacement(ctx context.Context, clusterID string, l Lease) {
-	if !l.exists() && b.holder.isCurrent { // the last lease still counts
+	if !l.exists() && b.leaseState.isCurrent { // the last lease still counts
 		return
 	}
 	b.compareWithBackup(ctx, clusterID, l)
@@ -324,7 +324,7 @@ func (b *Bucket) updateReplacement(ctx context.Context, clusterID string, l Leas
 			fmt.Sprintf("cluster %q has replaced this cluster and taken its bucket, so %s rejects clients", l.Cluster, id),
 			"stop the nodes of this cluster, and keep their data directories, which may have newer messages; "+
 				"to continue with this cluster instead, stop the other one, and run take-bucket"))
-	case b.holder.isOutdated:
+	case b.leaseState.isOutdated:
 		found = new(finding.Critical(cluster.ClusterReplaced, id,
 			fmt.Sprintf("the backup in the bucket has changes that the data directory of %s lacks, so that directory "+
 				"is an old copy, and %s rejects clients", id, id),
@@ -348,8 +348,8 @@ func (b *Bucket) updateReplacement(ctx context.Context, clusterID string, l Leas
 // once, so a copy that takes the bucket later cannot stop this node. It also
 // passes when an operator has taken the bucket, which resets [Lease.Entry].
 func (b *Bucket) compareWithBackup(ctx context.Context, clusterID string, l Lease) {
-	h := &b.holder
-	if h.isCurrent {
+	ls := &b.leaseState
+	if ls.isCurrent {
 		return
 	}
 
@@ -360,27 +360,27 @@ func (b *Bucket) compareWithBackup(ctx context.Context, clusterID string, l Leas
 		isOutdated, err = b.isOutdated(ctx, b.Unfenced(), clusterID, l.Entry)
 	}
 	if err == nil { // otherwise the next read of the lease retries
-		h.isOutdated = isOutdated
-		h.isCurrent = !isOutdated
+		ls.isOutdated = isOutdated
+		ls.isCurrent = !isOutdated
 	}
-	b.mayBeOutdated.Store(!h.isCurrent)
+	b.mayBeOutdated.Store(!ls.isCurrent)
 }
 
 // accept records that the node may put objects.
-func (b *Bucket) accept(s sight) {
-	permits := !b.needsNewMark(forChange)
+func (b *Bucket) accept(o observation) {
+	permits := !b.needsNewGeneration(forChange)
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.mismatch = nil
 	if permits {
-		b.acceptedAt = s.readAt
+		b.acceptedAt = o.readAt
 	}
 }
 
 // reject records why the node must not change the bucket, and returns the error
 // for that.
-func (b *Bucket) reject(s sight) error {
-	found, err := b.explain(s)
+func (b *Bucket) reject(o observation) error {
+	found, err := b.explain(o)
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.mismatch = found
@@ -394,10 +394,10 @@ func (b *Bucket) reject(s sight) error {
 
 // explain returns the error for users why the node must not change the bucket,
 // and the finding, which is nil if the reason is about to end.
-func (b *Bucket) explain(s sight) (*cluster.Finding, error) {
+func (b *Bucket) explain(o observation) (*cluster.Finding, error) {
 	id := b.options.NodeID
-	l := s.lease
-	h := &b.holder
+	l := o.lease
+	ls := &b.leaseState
 	differs := func(reason string) *cluster.Finding {
 		return new(finding.Critical(cluster.BucketDiffers, id,
 			fmt.Sprintf("the bucket of %s is not the bucket that its cluster uses: %s", id, reason),
@@ -406,7 +406,7 @@ func (b *Bucket) explain(s sight) (*cluster.Finding, error) {
 	}
 	owned := func(owner string) *cluster.Finding {
 		severity := finding.Critical
-		if s.isNew() { // as in a drill
+		if o.isNew() { // as in a drill
 			severity = finding.Warning
 		}
 		return new(severity(cluster.BucketOfOtherCluster, id,
@@ -414,28 +414,28 @@ func (b *Bucket) explain(s sight) (*cluster.Finding, error) {
 			"give this cluster a bucket of its own or, if it replaces the other cluster, let it take the bucket"))
 	}
 
-	isOwn := l.Cluster == s.clusterID
-	waits := s.isEmpty || b.holds(s) || s.isHeir() || (isOwn && l.isGranted())
+	isOwn := l.Cluster == o.clusterID
+	waits := o.isEmpty || b.holds(o) || o.mayTakeOver() || (isOwn && l.isGranted())
 	switch {
-	case waits && l.exists() && h.unchangedFor(s.readAt) >= 2*LeaseTime:
+	case waits && l.exists() && ls.unchangedFor(o.readAt) >= 2*LeaseTime:
 		found := differs("the leader does not renew the lease in this one")
 		found.Text += ", unless the leader cannot write to it"
 		found.Fix = "if the leader reports BUCKET_FAILS, repair that; otherwise " + found.Fix
 		return found, errNoLease
-	case waits && s.isHeir() && b.options.Replica.Leading():
+	case waits && o.mayTakeOver() && b.options.Replica.Leading():
 		return new(finding.Warning(cluster.BucketOfOtherCluster, id,
 			fmt.Sprintf("%s cannot tell whether the last owner of the bucket still runs, "+
 				"so files and the backup wait for the end of its lease", id),
 			fmt.Sprintf("wait for %v", LeaseTime))), errNoLease
 	case waits:
 		return nil, errNoLease
-	case !l.exists() && s.isNew() && s.mark == "":
+	case !l.exists() && o.isNew() && o.generation == "":
 		return owned("has the files or the backup of another cluster"), errOtherCluster
 	case !l.exists():
 		return differs("it has no lease, so it is new, emptied or not mounted"), errOtherBucket
 	case !isOwn:
 		return owned(fmt.Sprintf("belongs to cluster %q", l.Cluster)), errOtherCluster
-	case h.isLive && !b.isNamed(l):
+	case ls.isLive && !b.listsThisNode(l):
 		return owned("belongs to nodes that run with other copies of the same data directories"), errOtherCluster
 	}
 	return differs("the bucket or the data directories are old copies, or another node uses a different bucket"),

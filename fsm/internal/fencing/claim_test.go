@@ -87,7 +87,7 @@ func TestClaim_Random(t *testing.T) {
 
 					formed.Add(1)
 					time.Sleep(time.Second) // the election
-					for writeLease(t.Context(), host, Lease{Version: "v", Cluster: fmt.Sprint(i), Mark: "m"}) != nil {
+					for writeLease(t.Context(), host, Lease{Version: "v", Cluster: fmt.Sprint(i), Generation: "m"}) != nil {
 						time.Sleep(retryInterval)
 					}
 				})

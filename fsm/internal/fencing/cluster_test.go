@@ -71,28 +71,28 @@ func newCluster(t *testing.T, id string, host bucket.Bucket, size int) *fakeClus
 // copyAs returns a cluster that has the present state in other directories, and
 // the given ID. Its nodes are down.
 func (c *fakeCluster) copyAs(id string, host bucket.Bucket) *fakeCluster {
-	mark, markedBy := c.mark()
-	if markedBy == "" {
-		markedBy = c.id()
+	generation, generatedBy := c.generation()
+	if generatedBy == "" {
+		generatedBy = c.id()
 	}
 
-	copied := newCluster(c.t, markedBy, host, len(c.nodes))
-	if mark != "" {
-		must.Get(copied.apply(&state.ReplaceBucketMark{Name: mark}))
+	copied := newCluster(c.t, generatedBy, host, len(c.nodes))
+	if generation != "" {
+		must.Get(copied.apply(&state.ReplaceBucketGeneration{Id: generation}))
 	}
-	if id != markedBy {
+	if id != generatedBy {
 		must.Do(copied.state.ResetForNewCluster(state.NewCluster{ID: id}, raft.Configuration{}, copied.state.Applied(), 1))
 	}
 	copied.backup = locked(c, func() nodeinfo.Backup { return c.backup })
 	return copied
 }
 
-func (c *fakeCluster) mark() (mark, markedBy string) {
+func (c *fakeCluster) generation() (generation, generatedBy string) {
 	v := must.Get(c.state.View())
-	mark, markedBy, err := v.BucketMark()
+	generation, generatedBy, err := v.BucketGeneration()
 	must.Do(err)
 	must.Do(v.Close())
-	return mark, markedBy
+	return generation, generatedBy
 }
 
 func locked[T any](c *fakeCluster, get func() T) T {

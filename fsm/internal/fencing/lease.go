@@ -40,10 +40,10 @@ const (
 	// watchInterval is the time between two reads while a lease is awaited.
 	watchInterval = time.Second
 
-	maxLeaseSize = 1 << 20 // in bytes
-	maxMarkSize  = 64      // in bytes, as in the state
-	maxReplaced  = 16      // see Lease.Replaced
-	maxAttempts  = 5       // of Take and Seize
+	maxLeaseSize      = 1 << 20 // in bytes
+	maxGenerationSize = 64      // in bytes, as in the state
+	maxReplaced       = 16      // see Lease.Replaced
+	maxAttempts       = 5       // of Take and Seize
 )
 
 // Lease says which cluster may change a bucket. The leader of that cluster
@@ -57,13 +57,13 @@ type Lease struct {
 	// They must not serve clients any more.
 	Replaced []string `json:"replaced,omitempty"`
 
-	// Mark is random, and also in the state of the owner. Old copies of the
-	// bucket and of the state have other marks.
-	Mark string `json:"mark"`
-	// OldMark is set until the state has Mark, and is the mark that the state
-	// has until then.
-	OldMark *string `json:"old_mark,omitempty"`
-	// TakenFrom is the mark of the lease that the owner has taken over.
+	// Generation is a random ID that the state of the owner also has. Old copies
+	// of the bucket and of the state have other generations.
+	Generation string `json:"generation"`
+	// OldGeneration is set while the generation is being replaced. It is the
+	// generation that the state has until it gets Generation.
+	OldGeneration *string `json:"old_generation,omitempty"`
+	// TakenFrom is the generation of the lease that the owner has taken over.
 	TakenFrom string `json:"taken_from,omitempty"`
 
 	// Servers has the place of each data directory of the owner, by server ID;
@@ -92,13 +92,13 @@ func (l Lease) IsClean() bool {
 }
 
 // isValid reports whether a node could have written the lease. The owner copies
-// these fields to its next lease, and the mark to its log.
+// these fields to its next lease, and the generation to its log.
 func (l Lease) isValid() bool {
 	isBadID := func(id string) bool { return id == "" || len(id) > nodeinfo.MaxClusterID }
 	_, err := l.Complete.MarshalJSON() // it is stricter than UnmarshalJSON
-	hasValidMarks := l.Mark != "" && max(len(l.Mark), len(l.TakenFrom)) <= maxMarkSize
+	hasValidGenerations := l.Generation != "" && max(len(l.Generation), len(l.TakenFrom)) <= maxGenerationSize
 	hasValidIDs := !isBadID(l.Cluster) && len(l.Replaced) <= maxReplaced && !slices.ContainsFunc(l.Replaced, isBadID)
-	return err == nil && l.exists() && hasValidMarks && hasValidIDs
+	return err == nil && l.exists() && hasValidGenerations && hasValidIDs
 }
 
 // duration returns how long the lease must be seen unchanged before it has
@@ -129,7 +129,7 @@ func descends(id, oldID string) bool {
 
 // successor returns the lease with which a cluster takes over from l.
 func (l Lease) successor(clusterID string) Lease {
-	next := Lease{Cluster: clusterID, Mark: rand.Text(), TakenFrom: l.Mark}
+	next := Lease{Cluster: clusterID, Generation: rand.Text(), TakenFrom: l.Generation}
 	owners := append(slices.Clone(l.Replaced), l.Cluster)
 	if slices.ContainsFunc(owners, func(id string) bool { return id == clusterID || descends(clusterID, id) }) {
 		owners = slices.DeleteFunc(owners, func(id string) bool { return id == clusterID })

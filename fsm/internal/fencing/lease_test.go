@@ -97,7 +97,7 @@ func TestLease_Restarts(t *testing.T) {
 	}
 }
 
-// TestLease_FirstLeader: the first lease names all nodes, because its writer
+// TestLease_FirstLeader: the first lease lists all nodes, because its writer
 // may fail before its first renewal.
 func TestLease_FirstLeader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -384,7 +384,7 @@ func TestAwaitEnd_Outage(t *testing.T) {
 }
 
 // TestLease_LateRelease: in a rolling restart, the release by the old leader
-// arrives while the new one replaces the mark.
+// arrives while the new one replaces the generation.
 func TestLease_LateRelease(t *testing.T) {
 	withOwner(t, func(t *testing.T, host *buckettest.Memory, a *fakeCluster) {
 		released := must.Get(ReadLease(t.Context(), host))
@@ -400,9 +400,9 @@ func TestLease_LateRelease(t *testing.T) {
 	})
 }
 
-// TestLease_DeposedMark: a leader is deposed while it replaces the mark, and
-// its proposal is forwarded just before that of its successor.
-func TestLease_DeposedMark(t *testing.T) {
+// TestLease_DeposedLeader: a leader is deposed while it replaces the
+// generation, and its proposal is forwarded just before that of its successor.
+func TestLease_DeposedLeader(t *testing.T) {
 	withOwner(t, func(t *testing.T, host *buckettest.Memory, a *fakeCluster) {
 		before := must.Get(ReadLease(t.Context(), host))
 		successorHasWritten := make(chan struct{})
@@ -415,7 +415,7 @@ func TestLease_DeposedMark(t *testing.T) {
 			a.elect(1)
 			select {
 			case <-successorHasWritten:
-			case <-time.After(LeaseTime): // a successor that has seen the lease change keeps the mark
+			case <-time.After(LeaseTime): // a successor that has seen the lease change keeps the generation
 			}
 		}))
 
@@ -444,8 +444,8 @@ func TestLease_Paused(t *testing.T) {
 // TestLease_Forged: the owner replaces a lease that it could not continue.
 func TestLease_Forged(t *testing.T) {
 	for _, forge := range []func(*Lease){
-		func(l *Lease) { l.Mark, l.OldMark = strings.Repeat("x", maxLeaseSize/2), new(l.Mark) },
-		func(l *Lease) { l.Mark, l.OldMark = "", new(l.Mark) },
+		func(l *Lease) { l.Generation, l.OldGeneration = strings.Repeat("x", maxLeaseSize/2), new(l.Generation) },
+		func(l *Lease) { l.Generation, l.OldGeneration = "", new(l.Generation) },
 		func(l *Lease) { l.Replaced = slices.Repeat([]string{"x"}, maxLeaseSize/16) },
 	} {
 		withOwner(t, func(t *testing.T, host *buckettest.Memory, a *fakeCluster) {
@@ -457,7 +457,7 @@ func TestLease_Forged(t *testing.T) {
 			time.Sleep(RenewInterval + LeaseTime + time.Second)
 			wantOwner(t, a)
 			l = must.Get(ReadLease(t.Context(), host))
-			assert.True(t, l.Mark != "" && len(host.Objects(leaseKey)[leaseKey]) < 1000, "the forged lease stays")
+			assert.True(t, l.Generation != "" && len(host.Objects(leaseKey)[leaseKey]) < 1000, "the forged lease stays")
 		})
 	}
 }
@@ -495,30 +495,31 @@ func TestLease_Requests(t *testing.T) {
 
 // TestReleasedFormat pins the object that says who owns a bucket.
 func TestReleasedFormat(t *testing.T) {
-	const text = `{"version": "v", "cluster": "c", "replaced": ["b"], "mark": "m", "old_mark": "", "taken_from": "f",
-		"servers": {"n1/1": "p"}, "time": "2026-01-01T00:00:00Z", "entry": 7, "complete": "2026-01-01T00:00:00Z", "released": true}`
+	const text = `{"version": "v", "cluster": "c", "replaced": ["b"], "generation": "g", "old_generation": "",
+		"taken_from": "f", "servers": {"n1/1": "p"},
+		"time": "2026-01-01T00:00:00Z", "entry": 7, "complete": "2026-01-01T00:00:00Z", "released": true}`
 	b := buckettest.NewMemory()
 	at := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	must.Do(b.Put(t.Context(), "owner", strings.NewReader(text), int64(len(text))))
 
 	assert.Equal(t, Lease{
-		Version:   "v",
-		Cluster:   "c",
-		Replaced:  []string{"b"},
-		Mark:      "m",
-		OldMark:   new(""),
-		TakenFrom: "f",
-		Servers:   map[string]string{"n1/1": "p"},
-		Time:      at,
-		Entry:     7,
-		Complete:  at,
-		Released:  true,
+		Version:       "v",
+		Cluster:       "c",
+		Replaced:      []string{"b"},
+		Generation:    "g",
+		OldGeneration: new(""),
+		TakenFrom:     "f",
+		Servers:       map[string]string{"n1/1": "p"},
+		Time:          at,
+		Entry:         7,
+		Complete:      at,
+		Released:      true,
 	}, must.Get(ReadLease(t.Context(), b)))
 }
 
-// TestLease_OvertakenWrite: the mark of a deposed leader reaches the bucket after
-// that of its successor. The next renewal repairs that. If all nodes restart
-// first, they need an operator; see the limits in DESIGN.md.
+// TestLease_OvertakenWrite: the generation of a deposed leader reaches the
+// bucket after that of its successor. The next renewal repairs that. If all
+// nodes restart first, they need an operator; see the limits in DESIGN.md.
 func TestLease_OvertakenWrite(t *testing.T) {
 	for _, restarts := range []bool{false, true} {
 		t.Run(fmt.Sprint("restarts=", restarts), func(t *testing.T) {
@@ -553,8 +554,8 @@ func TestLease_OvertakenWrite(t *testing.T) {
 
 				time.Sleep(LeaseTime)
 				assert.NoError(t, put(t.Context(), c.node(0), baseKey))
-				mark, _ := c.mark()
-				assert.Equal(t, mark, must.Get(ReadLease(t.Context(), host)).Mark)
+				generation, _ := c.generation()
+				assert.Equal(t, generation, must.Get(ReadLease(t.Context(), host)).Generation)
 			})
 		})
 	}

@@ -296,7 +296,7 @@ func (s *site) Open(ctx context.Context, key string) (io.ReadSeekCloser, error) 
 
 func (s *site) Put(ctx context.Context, key string, r io.Reader, size int64) error {
 	delay := s.record("put", key)
-	markBefore, _ := s.cluster.mark()
+	generationBefore, _ := s.cluster.generation()
 	data, err := io.ReadAll(r)
 	time.Sleep(delay)
 	passErr := s.pass()
@@ -306,14 +306,14 @@ func (s *site) Put(ctx context.Context, key string, r io.Reader, size int64) err
 
 	must.Do(s.Memory.Put(context.Background(), key, strings.NewReader(string(data)), size))
 	if key == leaseKey {
-		mark, _ := s.cluster.mark()
+		generation, _ := s.cluster.generation()
 		s.world.mu.Lock()
-		if ctx.Err() != nil || mark != markBefore {
+		if ctx.Err() != nil || generation != generationBefore {
 			s.world.hadLateWrite = true
 		}
 		s.world.mu.Unlock()
 		l := must.Get(ReadLease(context.Background(), s.Memory))
-		s.world.logf("    %s writes the mark %.4s, taken from %.4s, for %d servers", s.name, l.Mark, l.TakenFrom, len(l.Servers))
+		s.world.logf("    %s writes the generation %.4s, taken from %.4s, for %d servers", s.name, l.Generation, l.TakenFrom, len(l.Servers))
 	}
 	return s.pass()
 }
@@ -331,7 +331,7 @@ func (w *world) isUsed() bool {
 
 // mayNeedOperator reports whether one of the limits in DESIGN.md applies: a
 // write of the lease has arrived after the node had given it up or another leader
-// had replaced the mark, or the lease was deleted before its new owner had a base.
+// had replaced the generation, or the lease was deleted before its new owner had a base.
 func (w *world) mayNeedOperator() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()

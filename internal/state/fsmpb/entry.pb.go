@@ -48,7 +48,7 @@ const (
 	Kind_KIND_VERIFY_STATE                 Kind = 16
 	Kind_KIND_REMOVE_SERVERS               Kind = 17
 	Kind_KIND_KEEP_SERVERS                 Kind = 18
-	Kind_KIND_REPLACE_BUCKET_MARK          Kind = 19
+	Kind_KIND_REPLACE_BUCKET_GENERATION    Kind = 19
 	Kind_KIND_UPDATE_ROOM                  Kind = 20
 	Kind_KIND_SET_ROLE                     Kind = 21
 	Kind_KIND_UPDATE_MESSAGE               Kind = 22
@@ -132,7 +132,7 @@ var (
 		16: "KIND_VERIFY_STATE",
 		17: "KIND_REMOVE_SERVERS",
 		18: "KIND_KEEP_SERVERS",
-		19: "KIND_REPLACE_BUCKET_MARK",
+		19: "KIND_REPLACE_BUCKET_GENERATION",
 		20: "KIND_UPDATE_ROOM",
 		21: "KIND_SET_ROLE",
 		22: "KIND_UPDATE_MESSAGE",
@@ -213,7 +213,7 @@ var (
 		"KIND_VERIFY_STATE":                 16,
 		"KIND_REMOVE_SERVERS":               17,
 		"KIND_KEEP_SERVERS":                 18,
-		"KIND_REPLACE_BUCKET_MARK":          19,
+		"KIND_REPLACE_BUCKET_GENERATION":    19,
 		"KIND_UPDATE_ROOM":                  20,
 		"KIND_SET_ROLE":                     21,
 		"KIND_UPDATE_MESSAGE":               22,
@@ -5127,34 +5127,34 @@ func (x *KeepServers) GetServerIds() []string {
 	return nil
 }
 
-// ReplaceBucketMark gives the BucketMark a new name. It has no effect unless
-// the present name is old_name, which is empty before the first mark.
-type ReplaceBucketMark struct {
-	state   protoimpl.MessageState `protogen:"open.v1"`
-	OldName string                 `protobuf:"bytes,1,opt,name=old_name,json=oldName,proto3" json:"old_name,omitempty"`
+// ReplaceBucketGeneration sets the BucketGeneration. It has no effect unless
+// the present ID is old_id, which is empty before the first generation.
+type ReplaceBucketGeneration struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	OldId string                 `protobuf:"bytes,1,opt,name=old_id,json=oldId,proto3" json:"old_id,omitempty"`
 	// 1 to 64 bytes.
-	Name string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	Id string `protobuf:"bytes,2,opt,name=id,proto3" json:"id,omitempty"`
 	// If it is set, the command has no effect in an entry of another term. So a
-	// deposed leader cannot overtake its successor, whose name is in the bucket.
+	// deposed leader cannot overtake its successor, whose ID is in the bucket.
 	Term          uint64 `protobuf:"varint,3,opt,name=term,proto3" json:"term,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
-func (x *ReplaceBucketMark) Reset() {
-	*x = ReplaceBucketMark{}
+func (x *ReplaceBucketGeneration) Reset() {
+	*x = ReplaceBucketGeneration{}
 	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *ReplaceBucketMark) String() string {
+func (x *ReplaceBucketGeneration) String() string {
 	return protoimpl.X.MessageStringOf(x)
 }
 
-func (*ReplaceBucketMark) ProtoMessage() {}
+func (*ReplaceBucketGeneration) ProtoMessage() {}
 
-func (x *ReplaceBucketMark) ProtoReflect() protoreflect.Message {
+func (x *ReplaceBucketGeneration) ProtoReflect() protoreflect.Message {
 	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
@@ -5166,26 +5166,26 @@ func (x *ReplaceBucketMark) ProtoReflect() protoreflect.Message {
 	return mi.MessageOf(x)
 }
 
-// Deprecated: Use ReplaceBucketMark.ProtoReflect.Descriptor instead.
-func (*ReplaceBucketMark) Descriptor() ([]byte, []int) {
+// Deprecated: Use ReplaceBucketGeneration.ProtoReflect.Descriptor instead.
+func (*ReplaceBucketGeneration) Descriptor() ([]byte, []int) {
 	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{62}
 }
 
-func (x *ReplaceBucketMark) GetOldName() string {
+func (x *ReplaceBucketGeneration) GetOldId() string {
 	if x != nil {
-		return x.OldName
+		return x.OldId
 	}
 	return ""
 }
 
-func (x *ReplaceBucketMark) GetName() string {
+func (x *ReplaceBucketGeneration) GetId() string {
 	if x != nil {
-		return x.Name
+		return x.Id
 	}
 	return ""
 }
 
-func (x *ReplaceBucketMark) GetTerm() uint64 {
+func (x *ReplaceBucketGeneration) GetTerm() uint64 {
 	if x != nil {
 		return x.Term
 	}
@@ -7973,10 +7973,10 @@ const file_raftchat_fsm_v1_entry_proto_rawDesc = "" +
 	"\boperator\x18\x02 \x01(\tR\boperator\",\n" +
 	"\vKeepServers\x12\x1d\n" +
 	"\n" +
-	"server_ids\x18\x01 \x03(\tR\tserverIds\"V\n" +
-	"\x11ReplaceBucketMark\x12\x19\n" +
-	"\bold_name\x18\x01 \x01(\tR\aoldName\x12\x12\n" +
-	"\x04name\x18\x02 \x01(\tR\x04name\x12\x12\n" +
+	"server_ids\x18\x01 \x03(\tR\tserverIds\"T\n" +
+	"\x17ReplaceBucketGeneration\x12\x15\n" +
+	"\x06old_id\x18\x01 \x01(\tR\x05oldId\x12\x0e\n" +
+	"\x02id\x18\x02 \x01(\tR\x02id\x12\x12\n" +
 	"\x04term\x18\x03 \x01(\x04R\x04term\"\x99\x01\n" +
 	"\vCreateGuest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12!\n" +
@@ -8119,7 +8119,7 @@ const file_raftchat_fsm_v1_entry_proto_rawDesc = "" +
 	"\n" +
 	"over_quota\x18\f \x01(\bR\toverQuota\x12G\n" +
 	"\x0fimport_outcomes\x18\r \x03(\x0e2\x1e.raftchat.fsm.v1.ImportOutcomeR\x0eimportOutcomes\x12\x16\n" +
-	"\x06detail\x18\x0e \x01(\tR\x06detail*\xc0\x0f\n" +
+	"\x06detail\x18\x0e \x01(\tR\x06detail*\xc6\x0f\n" +
 	"\x04Kind\x12\x14\n" +
 	"\x10KIND_UNSPECIFIED\x10\x00\x12\x15\n" +
 	"\x11KIND_FORM_CLUSTER\x10\x01\x12\x19\n" +
@@ -8140,8 +8140,8 @@ const file_raftchat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x0fKIND_MARK_STATE\x10\x0f\x12\x15\n" +
 	"\x11KIND_VERIFY_STATE\x10\x10\x12\x17\n" +
 	"\x13KIND_REMOVE_SERVERS\x10\x11\x12\x15\n" +
-	"\x11KIND_KEEP_SERVERS\x10\x12\x12\x1c\n" +
-	"\x18KIND_REPLACE_BUCKET_MARK\x10\x13\x12\x14\n" +
+	"\x11KIND_KEEP_SERVERS\x10\x12\x12\"\n" +
+	"\x1eKIND_REPLACE_BUCKET_GENERATION\x10\x13\x12\x14\n" +
 	"\x10KIND_UPDATE_ROOM\x10\x14\x12\x11\n" +
 	"\rKIND_SET_ROLE\x10\x15\x12\x17\n" +
 	"\x13KIND_UPDATE_MESSAGE\x10\x16\x12\x18\n" +
@@ -8368,7 +8368,7 @@ var file_raftchat_fsm_v1_entry_proto_goTypes = []any{
 	(*ReplaceBackupKey)(nil),           // 66: raftchat.fsm.v1.ReplaceBackupKey
 	(*RemoveServers)(nil),              // 67: raftchat.fsm.v1.RemoveServers
 	(*KeepServers)(nil),                // 68: raftchat.fsm.v1.KeepServers
-	(*ReplaceBucketMark)(nil),          // 69: raftchat.fsm.v1.ReplaceBucketMark
+	(*ReplaceBucketGeneration)(nil),    // 69: raftchat.fsm.v1.ReplaceBucketGeneration
 	(*CreateGuest)(nil),                // 70: raftchat.fsm.v1.CreateGuest
 	(*RenewSession)(nil),               // 71: raftchat.fsm.v1.RenewSession
 	(*ExpireGuest)(nil),                // 72: raftchat.fsm.v1.ExpireGuest

@@ -3780,31 +3780,31 @@ func (x *RemovedServer) GetTimeMs() int64 {
 	return 0
 }
 
-// BucketMark is a random name that the lease in the bucket also has. By this
-// name, a node tells that bucket from other buckets and from old copies.
-type BucketMark struct {
+// BucketGeneration is a random ID that the lease in the bucket also has. By
+// this ID, a node tells that bucket from other buckets and from old copies.
+type BucketGeneration struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// The cluster that has made the mark. A restore does not change it.
+	Id    string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	// The cluster that has made the generation. A restore does not change it.
 	ClusterId     string `protobuf:"bytes,2,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
-func (x *BucketMark) Reset() {
-	*x = BucketMark{}
+func (x *BucketGeneration) Reset() {
+	*x = BucketGeneration{}
 	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *BucketMark) String() string {
+func (x *BucketGeneration) String() string {
 	return protoimpl.X.MessageStringOf(x)
 }
 
-func (*BucketMark) ProtoMessage() {}
+func (*BucketGeneration) ProtoMessage() {}
 
-func (x *BucketMark) ProtoReflect() protoreflect.Message {
+func (x *BucketGeneration) ProtoReflect() protoreflect.Message {
 	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
@@ -3816,19 +3816,19 @@ func (x *BucketMark) ProtoReflect() protoreflect.Message {
 	return mi.MessageOf(x)
 }
 
-// Deprecated: Use BucketMark.ProtoReflect.Descriptor instead.
-func (*BucketMark) Descriptor() ([]byte, []int) {
+// Deprecated: Use BucketGeneration.ProtoReflect.Descriptor instead.
+func (*BucketGeneration) Descriptor() ([]byte, []int) {
 	return file_raftchat_fsm_v1_record_proto_rawDescGZIP(), []int{30}
 }
 
-func (x *BucketMark) GetName() string {
+func (x *BucketGeneration) GetId() string {
 	if x != nil {
-		return x.Name
+		return x.Id
 	}
 	return ""
 }
 
-func (x *BucketMark) GetClusterId() string {
+func (x *BucketGeneration) GetClusterId() string {
 	if x != nil {
 		return x.ClusterId
 	}
@@ -4459,10 +4459,9 @@ const file_raftchat_fsm_v1_record_proto_rawDesc = "" +
 	"\rRemovedServer\x12\x1b\n" +
 	"\tserver_id\x18\x01 \x01(\tR\bserverId\x12\x1a\n" +
 	"\boperator\x18\x02 \x01(\tR\boperator\x12\x17\n" +
-	"\atime_ms\x18\x03 \x01(\x03R\x06timeMs\"?\n" +
-	"\n" +
-	"BucketMark\x12\x12\n" +
-	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1d\n" +
+	"\atime_ms\x18\x03 \x01(\x03R\x06timeMs\"A\n" +
+	"\x10BucketGeneration\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x02 \x01(\tR\tclusterId\"C\n" +
 	"\tBackupKey\x12 \n" +
@@ -4560,7 +4559,7 @@ var file_raftchat_fsm_v1_record_proto_goTypes = []any{
 	(*Operation)(nil),            // 30: raftchat.fsm.v1.Operation
 	(*RemovedServers)(nil),       // 31: raftchat.fsm.v1.RemovedServers
 	(*RemovedServer)(nil),        // 32: raftchat.fsm.v1.RemovedServer
-	(*BucketMark)(nil),           // 33: raftchat.fsm.v1.BucketMark
+	(*BucketGeneration)(nil),     // 33: raftchat.fsm.v1.BucketGeneration
 	(*BackupKey)(nil),            // 34: raftchat.fsm.v1.BackupKey
 	(*Snapshot)(nil),             // 35: raftchat.fsm.v1.Snapshot
 	(*Report_Copy)(nil),          // 36: raftchat.fsm.v1.Report.Copy

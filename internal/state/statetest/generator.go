@@ -151,14 +151,15 @@ func (g *Generator) Next() (account, sessionID uint64, payload proto.Message) {
 }
 
 // serverPayload returns the payload of a command that marks servers for
-// removal, keeps them, marks their bucket, or changes their backup.
+// removal, keeps them, replaces the generation of their bucket, or changes
+// their backup.
 func (g *Generator) serverPayload() proto.Message {
 	if g.IntN(4) == 0 {
 		return &fsmpb.ExtendBackupWindow{WindowMs: 60_000 * g.Int64N(8), First: g.IntN(2) == 0}
 	}
 	if g.IntN(4) == 0 {
 		names := []string{"", "a", "b"}
-		return &fsmpb.ReplaceBucketMark{OldName: pick(g, names), Name: pick(g, names)}
+		return &fsmpb.ReplaceBucketGeneration{OldId: pick(g, names), Id: pick(g, names)}
 	}
 	if g.IntN(4) == 0 {
 		return &fsmpb.ReplaceBackupKey{OldIndex: g.Uint64N(2) << 60, Fingerprint: pick(g, []string{"", "a", "b"})}
