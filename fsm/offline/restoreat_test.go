@@ -93,11 +93,11 @@ func (c *fakeCluster) change(seconds ...float64) (index uint64) {
 	return index
 }
 
-// compare commits a consistency check, and returns the index of its mark.
+// compare commits a consistency check, and returns the index of its first entry.
 func (c *fakeCluster) compare(at float64) uint64 {
-	mark := c.commit(at, &state.MarkState{})
-	c.commit(at, &state.VerifyState{Index: mark, Hash: c.state.Consistency().MarkHash})
-	return mark
+	checked := c.commit(at, &state.RecordStateHash{})
+	c.commit(at, &state.VerifyState{Index: checked, Hash: c.state.Consistency().RecordedHash})
+	return checked
 }
 
 // elect appends the entry of a new leader, which no state receives.
@@ -182,15 +182,15 @@ func TestRestoreAt(t *testing.T) {
 	c.change(2, 3)
 	c.upload()
 	c.elect()
-	mark := c.compare(4)
+	checked := c.compare(4)
 	c.uploadFrom(2) // a deposed leader
 	before := c.change(5, 5.999)
 	last := c.change(6, 7)
 	c.uploadFrom(3)
 
 	objects := c.bucket.Objects("")
-	if r := c.expectRestore(second(6), before); r.ConfirmedEntry != mark || r.Newest || !r.LastTime.Equal(second(5.999)) {
-		t.Errorf("got %+v, want the confirmed entry %d", r, mark)
+	if r := c.expectRestore(second(6), before); r.ConfirmedEntry != checked || r.Newest || !r.LastTime.Equal(second(5.999)) {
+		t.Errorf("got %+v, want the confirmed entry %d", r, checked)
 	}
 	if !reflect.DeepEqual(c.bucket.Objects(""), objects) {
 		t.Error("the bucket has changed without TakeBucket")

@@ -28,9 +28,9 @@ func TestVerifyBucket(t *testing.T) {
 	newer := c.writeBase(5)
 	c.change(6, 7) // the leader loses these entries
 	c.writeBase(8)
-	mark := c.compare(9)
-	c.uploadFrom(mark)
-	lease := fencing.Lease{Cluster: "old", Time: second(9), Entry: mark + 1, Complete: second(9), Released: true}
+	checked := c.compare(9)
+	c.uploadFrom(checked)
+	lease := fencing.Lease{Cluster: "old", Time: second(9), Entry: checked + 1, Complete: second(9), Released: true}
 	putLease(t, c.bucket, lease)
 
 	temp := t.TempDir()
@@ -45,7 +45,7 @@ func TestVerifyBucket(t *testing.T) {
 		return v
 	}
 
-	if v := expect("old 1 5, old 8 now", nil); v.ConfirmedEntry != mark || v.LastEntry != mark+1 || !v.LastTime.Equal(second(9)) {
+	if v := expect("old 1 5, old 8 now", nil); v.ConfirmedEntry != checked || v.LastEntry != checked+1 || !v.LastTime.Equal(second(9)) {
 		t.Errorf("got %+v", v)
 	}
 
@@ -70,7 +70,7 @@ func TestVerifyBucket(t *testing.T) {
 	expect("old 8 9.001", ErrTimeNotInBackup, "ends at 1999-01-01T00:00:09.001Z")
 
 	lease.Released = true
-	lease.Entry = mark + 2
+	lease.Entry = checked + 2
 	putLease(t, c.bucket, lease)
 	expect("old 8 9.001", ErrCorrupt, "which were the newest ones")
 

@@ -34,7 +34,7 @@ import (
 type fakeReplica struct {
 	forwarded func(ctx context.Context, commands [][]byte) ([]nodeinfo.Outcome, uint64, error)
 	readIndex func(ctx context.Context) (uint64, error)
-	mark      func(ctx context.Context, index uint64) (uint64, error)
+	stateHash func(ctx context.Context, index uint64) (uint64, error)
 	backup    func(ctx context.Context, w io.Writer) error
 	term      func() (uint64, error)
 	stranger  string       // ID of a node that is not a server
@@ -50,8 +50,8 @@ func (f fakeReplica) Forwarded(ctx context.Context, commands [][]byte) ([]nodein
 	return f.forwarded(ctx, commands)
 }
 func (f fakeReplica) LeaderReadIndex(ctx context.Context) (uint64, error) { return f.readIndex(ctx) }
-func (f fakeReplica) Mark(ctx context.Context, index uint64) (uint64, error) {
-	return f.mark(ctx, index)
+func (f fakeReplica) GetStateHash(ctx context.Context, index uint64) (uint64, error) {
+	return f.stateHash(ctx, index)
 }
 
 func (f fakeReplica) SendSnapshot(ctx context.Context, w io.Writer) error { return f.backup(ctx, w) }
@@ -137,7 +137,7 @@ func TestCalls_RoundTrip(t *testing.T) {
 				return []nodeinfo.Outcome{{Result: []byte("r1")}, {Err: chaterr.ErrOverloaded}, {Result: []byte{}}}, 42, nil
 			},
 			readIndex: func(context.Context) (uint64, error) { return 43, nil },
-			mark:      func(_ context.Context, index uint64) (uint64, error) { return index | 1<<63, nil },
+			stateHash: func(_ context.Context, index uint64) (uint64, error) { return index | 1<<63, nil },
 			term:      func() (uint64, error) { return 44, nil },
 		}, fakeMembership{
 			promise: func(attempt string) (string, nodeinfo.Cluster, error) { return attempt + "!", formed, nil },
@@ -164,7 +164,7 @@ func TestCalls_RoundTrip(t *testing.T) {
 		index, err = a.ReadIndex(ctx, "b", "b")
 		same([]any{index, err}, []any{uint64(43), nil})
 
-		hash, err := a.Mark(ctx, nodeinfo.Server{ID: "b", ServerID: "b", Address: "b"}, 44)
+		hash, err := a.GetStateHash(ctx, nodeinfo.Server{ID: "b", ServerID: "b", Address: "b"}, 44)
 		same([]any{hash, err}, []any{uint64(44 | 1<<63), nil})
 
 		term, err := a.CurrentTerm(ctx, nodeinfo.Server{ID: "b", ServerID: "b", Address: "b"})
@@ -173,7 +173,7 @@ func TestCalls_RoundTrip(t *testing.T) {
 		other := nodeinfo.Server{ID: "b", ServerID: "b/another data directory", Address: "b"}
 		_, err = a.CurrentTerm(ctx, other)
 		same(errors.Is(err, chaterr.ErrPeerRejected), true)
-		_, err = a.Mark(ctx, other, 44)
+		_, err = a.GetStateHash(ctx, other, 44)
 		same(errors.Is(err, chaterr.ErrPeerRejected), true)
 
 		highest, in, err := a.Promise(ctx, "b", "b", "x")

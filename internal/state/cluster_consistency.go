@@ -9,22 +9,22 @@ import (
 )
 
 // Consistency is the data with which nodes find out whether their states have
-// diverged. At a [MarkState] command, called the mark, each node records the
-// hash of its state. A later [VerifyState] command contains the hash that most
-// voters have recorded.
+// diverged. At a [RecordStateHash] command, each node records the hash of its
+// state. A later [VerifyState] command contains the hash that most voters have
+// recorded.
 type Consistency struct {
-	Level    uint32 // feature level of the cluster
-	Applied  uint64 // index of the last entry in the state
-	Hash     uint64 // of the state after that entry
-	Mark     uint64 // index of the last mark; 0 if there is none
-	MarkHash uint64 // of the state before the mark
+	Level        uint32 // feature level of the cluster
+	Applied      uint64 // index of the last entry in the state
+	Hash         uint64 // of the state after that entry
+	RecordedAt   uint64 // index of the last RecordStateHash; 0 if there is none
+	RecordedHash uint64 // of the state before that entry
 
-	// Changes is the number of successful commands since the mark. The commands
-	// of the consistency check itself do not count.
+	// Changes is the number of successful commands since RecordedAt. The
+	// commands of the consistency check itself do not count.
 	Changes uint64
 
-	// Verified is the index of the last mark at which this node had the same
-	// hash as most voters.
+	// Verified is the last RecordedAt at which this node had the same hash
+	// as most voters.
 	Verified uint64
 
 	// Quarantined is the number of commands that were quarantined because they
@@ -32,22 +32,22 @@ type Consistency struct {
 	Quarantined, QuarantinedAt uint64
 }
 
-// Pending reports whether the last mark is not verified yet.
-func (a Consistency) Pending() bool { return a.Mark > a.Verified }
+// Pending reports whether the recorded hash is not verified yet.
+func (a Consistency) Pending() bool { return a.RecordedAt > a.Verified }
 
-// HasUncheckedPanic reports whether a command was quarantined after the last
-// mark. The next consistency check then finds nodes on which the command did
-// not panic.
-func (a Consistency) HasUncheckedPanic() bool { return a.QuarantinedAt > a.Mark }
+// HasUncheckedPanic reports whether a command was quarantined after the hash
+// was recorded. The next consistency check then finds nodes on which the
+// command did not panic.
+func (a Consistency) HasUncheckedPanic() bool { return a.QuarantinedAt > a.RecordedAt }
 
 func newConsistency(m *fsmpb.Meta) Consistency {
 	return Consistency{
 		Level:         m.Level,
 		Applied:       m.Index,
 		Hash:          m.Hash,
-		Mark:          m.GetMark().GetIndex(),
-		MarkHash:      m.GetMark().GetHash(),
-		Changes:       m.Changes - m.GetMark().GetChanges(),
+		RecordedAt:    m.GetStateHash().GetIndex(),
+		RecordedHash:  m.GetStateHash().GetHash(),
+		Changes:       m.Changes - m.GetStateHash().GetChanges(),
 		Verified:      m.VerifiedIndex,
 		Quarantined:   m.Quarantined,
 		QuarantinedAt: m.QuarantineIndex,
@@ -60,24 +60,24 @@ func (s *State) Consistency() Consistency { return newConsistency(s.meta) }
 // Consistency returns the data for comparing the state.
 func (v *View) Consistency() Consistency { return newConsistency(v.meta) }
 
-// markState records the hash of the state before this entry.
-func (t *tx) markState(*MarkState) *Result {
+// recordStateHash records the hash of the state before this entry.
+func (t *tx) recordStateHash(*RecordStateHash) *Result {
 	m := t.batch.meta
-	m.Mark = &fsmpb.Mark{Index: m.Index, Hash: m.Hash, Changes: m.Changes}
+	m.StateHash = &fsmpb.StateHash{Index: m.Index, Hash: m.Hash, Changes: m.Changes}
 	return &Result{}
 }
 
-// verifyState compares the marked hash of this node with the hash of most
+// verifyState compares the recorded hash of this node with the hash of most
 // voters. A node with another hash stops before this entry.
 func (t *tx) verifyState(c *VerifyState) *Result {
 	m := t.batch.meta
-	if c.Index == 0 || c.Index != m.GetMark().GetIndex() {
-		return outdated("the state has no mark at this index")
+	if c.Index == 0 || c.Index != m.GetStateHash().GetIndex() {
+		return outdated("the state has recorded no hash at this index")
 	}
-	if c.Hash != m.Mark.Hash {
+	if c.Hash != m.StateHash.Hash {
 		t.failEntry(fmt.Errorf("%w: before entry %d the hash of this node's state is %016x, "+
 			"and that of most voters %016x",
-			chaterr.ErrDiverged, c.Index, m.Mark.Hash, c.Hash))
+			chaterr.ErrDiverged, c.Index, m.StateHash.Hash, c.Hash))
 	}
 	m.VerifiedIndex = c.Index
 	return &Result{}

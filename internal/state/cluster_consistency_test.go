@@ -22,7 +22,7 @@ const testKind = fsmpb.Kind(1000)
 // returns a command that calls f.
 func addTestCommand(t *testing.T, h *harness, a Actor, f func(*tx)) *Command {
 	t.Helper()
-	commandKinds[testKind] = newKind(func(x *tx, _ *fsmpb.Mark) *Result {
+	commandKinds[testKind] = newKind(func(x *tx, _ *fsmpb.StateHash) *Result {
 		f(x)
 		return &Result{}
 	}, commandKind{})
@@ -43,7 +43,7 @@ func TestQuarantine(t *testing.T) {
 		x.put(accountNameKey("half"), &fsmpb.Account{Name: "half"})
 		x.newID()
 		x.emit(Event{Kind: MessageSent})
-		var none *fsmpb.Mark
+		var none *fsmpb.StateHash
 		none.Index++
 	})
 	before := h.newCommand(alice, h.newULID(), &CreateRoom{Name: "before"})
@@ -84,10 +84,10 @@ func TestQuarantine_Store(t *testing.T) {
 	}
 }
 
-// markState proposes a mark and returns the Consistency after it.
-func markState(h *harness) Consistency {
+// recordStateHash applies that command, and returns the Consistency after it.
+func recordStateHash(h *harness) Consistency {
 	h.t.Helper()
-	h.mustApply(Actor{}, &MarkState{})
+	h.mustApply(Actor{}, &RecordStateHash{})
 	return h.state.Consistency()
 }
 
@@ -141,7 +141,7 @@ func TestConsistencyCheck_Diverged(t *testing.T) {
 			corrupt(b)
 			// Read all records from the store again, including the corrupt one.
 			b.state.cache.clear()
-			x, y := markState(a), markState(b)
+			x, y := recordStateHash(a), recordStateHash(b)
 			isInMeta := name == "a counter" || name == "log time"
 			if !isInMeta && x != y {
 				t.Errorf("differ before there was an effect: %+v, %+v", x, y)
@@ -155,14 +155,14 @@ func TestConsistencyCheck_Diverged(t *testing.T) {
 				h.applyEntry(h.newCommand(Actor{3, 4}, nil, &MarkRead{Room: 99, Seq: 1}))
 			}
 
-			x, y = markState(a), markState(b)
-			if x.MarkHash == y.MarkHash || x.MarkHash == 0 || x.Mark != y.Mark {
+			x, y = recordStateHash(a), recordStateHash(b)
+			if x.RecordedHash == y.RecordedHash || x.RecordedHash == 0 || x.RecordedAt != y.RecordedAt {
 				t.Fatalf("the comparisons are %+v, %+v", x, y)
 			}
 
-			verify := &VerifyState{Index: x.Mark, Hash: x.MarkHash}
+			verify := &VerifyState{Index: x.RecordedAt, Hash: x.RecordedHash}
 			a.mustApply(Actor{}, verify)
-			if got := a.state.Consistency(); got.Verified != x.Mark || got.Pending() {
+			if got := a.state.Consistency(); got.Verified != x.RecordedAt || got.Pending() {
 				t.Errorf("verified is %+v", got)
 			}
 
@@ -171,28 +171,28 @@ func TestConsistencyCheck_Diverged(t *testing.T) {
 			batch := b.state.NewBatch()
 			defer func() { _ = batch.Close() }()
 			_, err = batch.Apply(b.index+1, 1, data)
-			if !errors.Is(err, chaterr.ErrDiverged) || !strings.Contains(err.Error(), fmt.Sprintf("before entry %d ", y.Mark)) {
+			if !errors.Is(err, chaterr.ErrDiverged) || !strings.Contains(err.Error(), fmt.Sprintf("before entry %d ", y.RecordedAt)) {
 				t.Errorf("got %v", err)
 			}
 		})
 	}
 }
 
-// TestConsistencyCheck: marks and verifications do not count as changes, so
+// TestConsistencyCheck: its own commands do not count as changes, so
 // that an idle cluster needs no further consistency checks. A verification of
-// an old mark is rejected.
+// an old hash is rejected.
 func TestConsistencyCheck(t *testing.T) {
 	h := newHarness(t)
 	alice := h.addUser("alice")
 	h.checkRejected(Actor{}, nil, &VerifyState{}, chaterr.ErrInvalid)
 
-	first := markState(h)
-	if first.Changes != 0 || !first.Pending() || first.MarkHash == 0 {
-		t.Errorf("at the mark: %+v", first)
+	first := recordStateHash(h)
+	if first.Changes != 0 || !first.Pending() || first.RecordedHash == 0 {
+		t.Errorf("after RecordStateHash: %+v", first)
 	}
 
-	h.mustApply(Actor{}, &VerifyState{Index: first.Mark, Hash: first.MarkHash})
-	if a := h.state.Consistency(); a.Changes != 0 || a.Pending() || a.Verified != first.Mark {
+	h.mustApply(Actor{}, &VerifyState{Index: first.RecordedAt, Hash: first.RecordedHash})
+	if a := h.state.Consistency(); a.Changes != 0 || a.Pending() || a.Verified != first.RecordedAt {
 		t.Errorf("verified: %+v", a)
 	}
 
@@ -202,9 +202,9 @@ func TestConsistencyCheck(t *testing.T) {
 		t.Errorf("after a change: %+v", a)
 	}
 
-	second := markState(h)
-	h.checkRejected(Actor{}, nil, &VerifyState{Index: first.Mark, Hash: first.MarkHash}, chaterr.ErrInvalid)
-	if a := h.state.Consistency(); a.Mark != second.Mark || a.Verified != first.Mark || !a.Pending() {
+	second := recordStateHash(h)
+	h.checkRejected(Actor{}, nil, &VerifyState{Index: first.RecordedAt, Hash: first.RecordedHash}, chaterr.ErrInvalid)
+	if a := h.state.Consistency(); a.RecordedAt != second.RecordedAt || a.Verified != first.RecordedAt || !a.Pending() {
 		t.Errorf("after a late verification: %+v", a)
 	}
 }

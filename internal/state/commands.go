@@ -32,7 +32,7 @@ type (
 	HideMessages    = fsmpb.HideMessages
 	MarkRead        = fsmpb.MarkRead
 	RaiseLevel      = fsmpb.RaiseLevel
-	MarkState       = fsmpb.MarkState
+	RecordStateHash = fsmpb.RecordStateHash
 	VerifyState     = fsmpb.VerifyState
 	RemoveServers   = fsmpb.RemoveServers
 	KeepServers     = fsmpb.KeepServers
@@ -208,7 +208,7 @@ var commandKinds, kindsByPayload = byKind(
 	newKind((*tx).hideMessages, commandKind{}),
 	newKind((*tx).markRead, commandKind{}),
 	newKind((*tx).raiseLevel, commandKind{noSession: true}),
-	newKind((*tx).markState, commandKind{noSession: true, compares: true}),
+	newKind((*tx).recordStateHash, commandKind{noSession: true, compares: true}),
 	newKind((*tx).verifyState, commandKind{noSession: true, compares: true}),
 	newKind((*tx).removeServers, commandKind{noSession: true}),
 	newKind((*tx).keepServers, commandKind{noSession: true}),

@@ -113,7 +113,7 @@ func TestBatch_NoTrace(t *testing.T) {
 				room = h.mustApply(alice, &CreateRoom{Name: "room"}).Room
 			}
 
-			commandKinds[testKind] = newKind(func(x *tx, _ *fsmpb.Mark) *Result {
+			commandKinds[testKind] = newKind(func(x *tx, _ *fsmpb.StateHash) *Result {
 				rec, m, _ := x.actorMembership(room)
 				a := x.reader.account(alice.Account)
 				rec.LastSeq = 99

@@ -150,8 +150,8 @@ func BackupValue(k, v []byte) ([]byte, error) {
 			return nil, fmt.Errorf("record %q: %w: %w", k, chaterr.ErrCorrupt, err)
 		}
 		m.Hash = 0
-		if m.Mark != nil {
-			m.Mark.Hash = 0
+		if m.StateHash != nil {
+			m.StateHash.Hash = 0
 		}
 		return fsmpb.Append(nil, &m)
 	default:

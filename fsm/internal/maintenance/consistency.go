@@ -40,19 +40,19 @@ type consistencyReplica interface {
 
 // Peers calls other nodes.
 type Peers interface {
-	// Mark returns the hash that the state of a server had at the mark in the
-	// entry with this index.
-	Mark(ctx context.Context, s nodeinfo.Server, index uint64) (hash uint64, err error)
+	// GetStateHash returns the hash that a server has recorded at the entry with
+	// this index.
+	GetStateHash(ctx context.Context, s nodeinfo.Server, index uint64) (hash uint64, err error)
 }
 
 // ConsistencyCheck checks that all nodes have the same state.
 //
 // Raft ensures that all nodes apply the same entries, but a bug or faulty
-// memory can still make their states differ. The leader therefore writes a mark
-// to the log, asks each voter for the hash of its state at the mark, and writes
-// the hash of the majority to the log. Every node compares that hash with its
-// own when it applies the entry. A node that differs replaces its state, which
-// is the work of package replica.
+// memory can still make their states differ. The leader therefore proposes a
+// command at which each node records the hash of its state. It then asks each
+// voter for that hash, and writes the hash of the majority to the log. Every
+// node compares that hash with its own when it applies the entry. A node that
+// differs replaces its state, which is the work of package replica.
 type ConsistencyCheck struct {
 	replica  consistencyReplica
 	peers    Peers
@@ -60,33 +60,33 @@ type ConsistencyCheck struct {
 	serverID string
 	interval time.Duration
 
-	// disputedMark is the index of the last mark that this node has verified as
+	// disputedAt is the log index of the last check that this node has made as
 	// the leader, if no hash had a majority. Otherwise it is 0.
-	disputedMark atomic.Uint64
+	disputedAt atomic.Uint64
 }
 
 // Run starts consistency checks while this node leads, until ctx ends. A
 // follower requests a consistency check if it had to skip a command.
 func (c *ConsistencyCheck) Run(ctx context.Context) {
-	mark := uint64(0)
-	markedAt := time.Now()
+	recordedAt := uint64(0)
+	lastCheck := time.Now()
 	for range wait.Ticks(ctx, min(time.Second, c.interval)) {
 		own := c.replica.Consistency()
-		if own.Mark != mark {
-			mark = own.Mark
-			markedAt = time.Now()
+		if own.RecordedAt != recordedAt {
+			recordedAt = own.RecordedAt
+			lastCheck = time.Now()
 		}
 
-		isOld := own.Changes > 0 && time.Since(markedAt) >= c.interval
+		isOld := own.Changes > 0 && time.Since(lastCheck) >= c.interval
 		due := own.Changes >= maxUncomparedCommands || isOld
 		var err error
 		switch {
 		case c.replica.Err() != nil:
 			continue
 		case c.replica.Leading() && own.Pending():
-			err = c.verifyMark(ctx, own)
+			err = c.verifyState(ctx, own)
 		case c.replica.Leading() && due, own.HasUncheckedPanic():
-			_, err = c.replica.ProposeInternal(ctx, &state.MarkState{})
+			_, err = c.replica.ProposeInternal(ctx, &state.RecordStateHash{})
 		}
 		if err != nil && ctx.Err() == nil {
 			c.log.Info("cannot compare the states of nodes", zap.Error(err))
@@ -94,9 +94,9 @@ func (c *ConsistencyCheck) Run(ctx context.Context) {
 	}
 }
 
-// verifyMark asks all voters for their hashes at the last mark, and proposes
-// the hash that a majority has.
-func (c *ConsistencyCheck) verifyMark(ctx context.Context, own state.Consistency) error {
+// verifyState asks all voters for their recorded hashes, and proposes the
+// hash that a majority has.
+func (c *ConsistencyCheck) verifyState(ctx context.Context, own state.Consistency) error {
 	servers, _, err := c.replica.Servers()
 	if err != nil {
 		return err
@@ -108,17 +108,17 @@ func (c *ConsistencyCheck) verifyMark(ctx context.Context, own state.Consistency
 	for _, h := range hashes {
 		votes[h]++
 		if votes[h] > len(voters)/2 {
-			c.disputedMark.Store(0)
-			_, err := c.replica.ProposeInternal(ctx, &state.VerifyState{Index: own.Mark, Hash: h})
+			c.disputedAt.Store(0)
+			_, err := c.replica.ProposeInternal(ctx, &state.VerifyState{Index: own.RecordedAt, Hash: h})
 			return err
 		}
 	}
 
 	if len(votes) > 1 {
-		c.disputedMark.Store(own.Mark)
+		c.disputedAt.Store(own.RecordedAt)
 	}
 	return fmt.Errorf("%d of %d voters returned their hash at entry %d, %d different ones",
-		len(hashes), len(voters), own.Mark, len(votes))
+		len(hashes), len(voters), own.RecordedAt, len(votes))
 }
 
 // collectHashes returns the hashes of the voters that respond in time.
@@ -131,11 +131,11 @@ func (c *ConsistencyCheck) collectHashes(
 	answers := make(chan *uint64, len(voters)) // nil after an error
 	for _, s := range voters {
 		if s.ServerID == c.serverID {
-			answers <- &own.MarkHash
+			answers <- &own.RecordedHash
 			continue
 		}
 		go func() { // ends with ctx
-			h, err := c.peers.Mark(ctx, s, own.Mark)
+			h, err := c.peers.GetStateHash(ctx, s, own.RecordedAt)
 			if err != nil {
 				answers <- nil
 				return
@@ -158,9 +158,9 @@ func (c *ConsistencyCheck) collectHashes(
 func (c *ConsistencyCheck) Findings() (findings []cluster.Finding) {
 	own := c.replica.Consistency()
 	// A later leader may have verified the state meanwhile.
-	if mark := c.disputedMark.Load(); mark > own.Verified {
+	if index := c.disputedAt.Load(); index > own.Verified {
 		findings = append(findings, finding.Critical(cluster.StatesDiffer, "",
-			fmt.Sprintf("the states of the voters differ at log entry %d, and no majority has the same state", mark),
+			fmt.Sprintf("the states of the voters differ at log entry %d, and no majority has the same state", index),
 			"write a backup of each node, and report this bug"))
 	}
 	if own.Quarantined > 0 {

@@ -12,31 +12,33 @@ import (
 	"example.com/chat/membership/cluster"
 )
 
-// markedCluster has the voters a, b and c, and the non-voter d. a leads, and
+// hashedCluster has the voters a, b and c, and the non-voter d. a leads, and
 // has the hash 1.
-type markedCluster struct {
+type hashedCluster struct {
 	consistencyReplica
 	hashes   map[string]uint64 // of the other servers that respond
 	verified uint64            // the hash that the leader has proposed
 }
 
-func (*markedCluster) Consistency() state.Consistency { return state.Consistency{Mark: 7, MarkHash: 1} }
+func (*hashedCluster) Consistency() state.Consistency {
+	return state.Consistency{RecordedAt: 7, RecordedHash: 1}
+}
 
-func (*markedCluster) Servers() (servers []nodeinfo.Server, _ uint64, _ error) {
+func (*hashedCluster) Servers() (servers []nodeinfo.Server, _ uint64, _ error) {
 	for _, id := range []string{"a", "b", "c", "d"} {
 		servers = append(servers, nodeinfo.Server{ServerID: id, Voter: id != "d"})
 	}
 	return servers, 0, nil
 }
 
-func (m *markedCluster) Mark(_ context.Context, s nodeinfo.Server, _ uint64) (uint64, error) {
+func (m *hashedCluster) GetStateHash(_ context.Context, s nodeinfo.Server, _ uint64) (uint64, error) {
 	if hash, ok := m.hashes[s.ServerID]; ok {
 		return hash, nil
 	}
 	return 0, errors.New("no answer")
 }
 
-func (m *markedCluster) ProposeInternal(_ context.Context, payload proto.Message) (*state.Result, error) {
+func (m *hashedCluster) ProposeInternal(_ context.Context, payload proto.Message) (*state.Result, error) {
 	m.verified = payload.(*state.VerifyState).Hash
 	return &state.Result{}, nil
 }
@@ -54,9 +56,9 @@ func TestConsistencyCheck_Majority(t *testing.T) {
 		"no majority":        {hashes: map[string]uint64{"b": 2, "d": 1}, differ: true},
 		"no answers":         {},
 	} {
-		m := &markedCluster{hashes: tt.hashes}
+		m := &hashedCluster{hashes: tt.hashes}
 		c := &ConsistencyCheck{replica: m, peers: m, serverID: "a"}
-		err := c.verifyMark(t.Context(), m.Consistency())
+		err := c.verifyState(t.Context(), m.Consistency())
 
 		findings := c.Findings()
 		differ := len(findings) == 1 && findings[0].Code == cluster.StatesDiffer

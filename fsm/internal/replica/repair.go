@@ -26,18 +26,18 @@ const maxRepairBackoff = 30 * time.Second
 // consistency checks.
 func (r *Replica) Consistency() state.Consistency { return r.options.FSM.Consistency() }
 
-// Mark returns the hash that this node's state had at the mark in the entry
+// GetStateHash returns the hash that this node has recorded at the entry
 // with this index. It waits until this node has applied the entry. It fails if
-// the state has a later mark.
-func (r *Replica) Mark(ctx context.Context, index uint64) (hash uint64, err error) {
+// the state has recorded a later hash.
+func (r *Replica) GetStateHash(ctx context.Context, index uint64) (hash uint64, err error) {
 	if err := r.WaitApplied(ctx, index); err != nil {
 		return 0, err
 	}
 	c := r.Consistency()
-	if c.Mark != index {
-		return 0, fmt.Errorf("%w: the last mark is in entry %d", chaterr.ErrInvalid, c.Mark)
+	if c.RecordedAt != index {
+		return 0, fmt.Errorf("%w: the last hash was recorded at entry %d", chaterr.ErrInvalid, c.RecordedAt)
 	}
-	return c.MarkHash, nil
+	return c.RecordedHash, nil
 }
 
 // HandleFSMFault is called when the state machine has stopped because of an

@@ -208,12 +208,12 @@ func TestApply_Quarantine(t *testing.T) {
 			fsm.Consistency().HasUncheckedPanic() != bad {
 			t.Errorf("node %d: got %v, %v, %+v", i, rs, err, fsm.Consistency())
 		}
-		fsm.applyAll([]*raft.Log{newEntry(t, 23, logStart, newCommand(t, state.Actor{}, nil, &state.MarkState{}))}, 1)
+		fsm.applyAll([]*raft.Log{newEntry(t, 23, logStart, newCommand(t, state.Actor{}, nil, &state.RecordStateHash{}))}, 1)
 	}
 	compareStates(t, ms[0], ms[1])
 
 	a := ms[0].Consistency()
-	verify := newEntry(t, 24, logStart, newCommand(t, state.Actor{}, nil, &state.VerifyState{Index: a.Mark, Hash: a.MarkHash}))
+	verify := newEntry(t, 24, logStart, newCommand(t, state.Actor{}, nil, &state.VerifyState{Index: a.RecordedAt, Hash: a.RecordedHash}))
 	for i, fsm := range ms {
 		_, err := Results(fsm.Apply(verify))
 		isExpected := err == nil

@@ -99,7 +99,7 @@ func TestBackup_ConfirmsNoGuess(t *testing.T) {
 		apply(alice, &state.SendMessage{Target: state.ToRoom(room), Text: text})
 		apply(alice, &state.React{Room: room, Seq: 2, Key: text})
 		apply(alice, &state.UpdateMessage{Room: room, Seq: 1, Text: text + "!"})
-		apply(state.Actor{}, &state.MarkState{})
+		apply(state.Actor{}, &state.RecordStateHash{})
 
 		apply(alice, &state.DeleteMessages{Room: room, Seqs: []uint64{1}})
 		apply(alice, &state.UpdateMessage{Room: room, Seq: 2, Text: "edited"})

@@ -277,13 +277,13 @@ type goldenGenerator struct {
 	comparison state.Consistency
 }
 
-// next returns the next command. Some are marks and verifications.
+// next returns the next command. Some belong to consistency checks.
 func (g *goldenGenerator) next() (state.Actor, proto.Message) {
 	if g.IntN(20) == 0 {
 		if g.comparison.Pending() {
-			return state.Actor{}, &state.VerifyState{Index: g.comparison.Mark, Hash: g.comparison.MarkHash}
+			return state.Actor{}, &state.VerifyState{Index: g.comparison.RecordedAt, Hash: g.comparison.RecordedHash}
 		}
-		return state.Actor{}, &state.MarkState{}
+		return state.Actor{}, &state.RecordStateHash{}
 	}
 	account, session, payload := g.Next()
 	return state.Actor{Account: account, Session: session}, payload

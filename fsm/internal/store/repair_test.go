@@ -30,14 +30,14 @@ func newDivergedFSM(t *testing.T) (bad, good *testFSM, logs []*raft.Log) {
 	session := []byte("s\x00\x00\x00\x00\x00\x00\x00\x01\x00\x00\x00\x00\x00\x00\x00\x02")
 	bad.setRecord(session, []byte("short"))
 	send := newCommand(t, actors[0], nil, &state.SendMessage{Target: state.ToUser("user1"), Text: "x"})
-	logs = append(logs, newEntry(t, 22, logStart, send), newEntry(t, 23, logStart, newCommand(t, state.Actor{}, nil, &state.MarkState{})))
+	logs = append(logs, newEntry(t, 22, logStart, send), newEntry(t, 23, logStart, newCommand(t, state.Actor{}, nil, &state.RecordStateHash{})))
 	for _, fsm := range []*testFSM{bad, good} {
 		fsm.applyAll(logs[21:], 10)
 		fsm.takeSnapshot(logs[22])
 	}
 
 	a := good.Consistency()
-	logs = append(logs, newEntry(t, 24, logStart, newCommand(t, state.Actor{}, nil, &state.VerifyState{Index: a.Mark, Hash: a.MarkHash})))
+	logs = append(logs, newEntry(t, 24, logStart, newCommand(t, state.Actor{}, nil, &state.VerifyState{Index: a.RecordedAt, Hash: a.RecordedHash})))
 	good.applyAll(logs[23:], 1)
 	if _, err := Results(bad.Apply(logs[23])); !errors.Is(err, chaterr.ErrDiverged) {
 		t.Fatalf("got %v", err)

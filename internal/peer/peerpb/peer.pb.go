@@ -460,9 +460,9 @@ func (x *ReadIndexResponse) GetIndex() uint64 {
 	return 0
 }
 
-type MarkRequest struct {
+type GetStateHashRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The index of the log entry with the mark.
+	// The index of the log entry with the command RecordStateHash.
 	Index uint64 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
 	// The ID of the receiver in raft's configuration. A node with another data
 	// directory rejects the call.
@@ -471,20 +471,20 @@ type MarkRequest struct {
 	sizeCache     protoimpl.SizeCache
 }
 
-func (x *MarkRequest) Reset() {
-	*x = MarkRequest{}
+func (x *GetStateHashRequest) Reset() {
+	*x = GetStateHashRequest{}
 	mi := &file_raftchat_peer_v1_peer_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *MarkRequest) String() string {
+func (x *GetStateHashRequest) String() string {
 	return protoimpl.X.MessageStringOf(x)
 }
 
-func (*MarkRequest) ProtoMessage() {}
+func (*GetStateHashRequest) ProtoMessage() {}
 
-func (x *MarkRequest) ProtoReflect() protoreflect.Message {
+func (x *GetStateHashRequest) ProtoReflect() protoreflect.Message {
 	mi := &file_raftchat_peer_v1_peer_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
@@ -496,46 +496,46 @@ func (x *MarkRequest) ProtoReflect() protoreflect.Message {
 	return mi.MessageOf(x)
 }
 
-// Deprecated: Use MarkRequest.ProtoReflect.Descriptor instead.
-func (*MarkRequest) Descriptor() ([]byte, []int) {
+// Deprecated: Use GetStateHashRequest.ProtoReflect.Descriptor instead.
+func (*GetStateHashRequest) Descriptor() ([]byte, []int) {
 	return file_raftchat_peer_v1_peer_proto_rawDescGZIP(), []int{8}
 }
 
-func (x *MarkRequest) GetIndex() uint64 {
+func (x *GetStateHashRequest) GetIndex() uint64 {
 	if x != nil {
 		return x.Index
 	}
 	return 0
 }
 
-func (x *MarkRequest) GetServerId() string {
+func (x *GetStateHashRequest) GetServerId() string {
 	if x != nil {
 		return x.ServerId
 	}
 	return ""
 }
 
-type MarkResponse struct {
+type GetStateHashResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Hash          uint64                 `protobuf:"fixed64,1,opt,name=hash,proto3" json:"hash,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
-func (x *MarkResponse) Reset() {
-	*x = MarkResponse{}
+func (x *GetStateHashResponse) Reset() {
+	*x = GetStateHashResponse{}
 	mi := &file_raftchat_peer_v1_peer_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *MarkResponse) String() string {
+func (x *GetStateHashResponse) String() string {
 	return protoimpl.X.MessageStringOf(x)
 }
 
-func (*MarkResponse) ProtoMessage() {}
+func (*GetStateHashResponse) ProtoMessage() {}
 
-func (x *MarkResponse) ProtoReflect() protoreflect.Message {
+func (x *GetStateHashResponse) ProtoReflect() protoreflect.Message {
 	mi := &file_raftchat_peer_v1_peer_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
@@ -547,12 +547,12 @@ func (x *MarkResponse) ProtoReflect() protoreflect.Message {
 	return mi.MessageOf(x)
 }
 
-// Deprecated: Use MarkResponse.ProtoReflect.Descriptor instead.
-func (*MarkResponse) Descriptor() ([]byte, []int) {
+// Deprecated: Use GetStateHashResponse.ProtoReflect.Descriptor instead.
+func (*GetStateHashResponse) Descriptor() ([]byte, []int) {
 	return file_raftchat_peer_v1_peer_proto_rawDescGZIP(), []int{9}
 }
 
-func (x *MarkResponse) GetHash() uint64 {
+func (x *GetStateHashResponse) GetHash() uint64 {
 	if x != nil {
 		return x.Hash
 	}
@@ -652,7 +652,7 @@ func (x *BackupResponse) GetData() []byte {
 
 type CurrentTermRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// As in MarkRequest.
+	// As in GetStateHashRequest.
 	ServerId      string `protobuf:"bytes,1,opt,name=server_id,json=serverId,proto3" json:"server_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1739,11 +1739,11 @@ const file_raftchat_peer_v1_peer_proto_rawDesc = "" +
 	"\x06status\x18\x02 \x01(\fR\x06status\"\x12\n" +
 	"\x10ReadIndexRequest\")\n" +
 	"\x11ReadIndexResponse\x12\x14\n" +
-	"\x05index\x18\x01 \x01(\x04R\x05index\"@\n" +
-	"\vMarkRequest\x12\x14\n" +
+	"\x05index\x18\x01 \x01(\x04R\x05index\"H\n" +
+	"\x13GetStateHashRequest\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x1b\n" +
-	"\tserver_id\x18\x02 \x01(\tR\bserverId\"\"\n" +
-	"\fMarkResponse\x12\x12\n" +
+	"\tserver_id\x18\x02 \x01(\tR\bserverId\"*\n" +
+	"\x14GetStateHashResponse\x12\x12\n" +
 	"\x04hash\x18\x01 \x01(\x06R\x04hash\"+\n" +
 	"\rBackupRequest\x12\x1a\n" +
 	"\bcomplete\x18\x01 \x01(\bR\bcomplete\"$\n" +
@@ -1839,11 +1839,11 @@ const file_raftchat_peer_v1_peer_proto_rawDesc = "" +
 	"\x04data\x18\x05 \x01(\fR\x04data\"\x15\n" +
 	"\x13SendSignalsResponse2`\n" +
 	"\rTunnelService\x12O\n" +
-	"\x06Tunnel\x12\x1f.raftchat.peer.v1.TunnelRequest\x1a .raftchat.peer.v1.TunnelResponse(\x010\x012\xae\x06\n" +
+	"\x06Tunnel\x12\x1f.raftchat.peer.v1.TunnelRequest\x1a .raftchat.peer.v1.TunnelResponse(\x010\x012\xc6\x06\n" +
 	"\vPeerService\x12N\n" +
 	"\aForward\x12 .raftchat.peer.v1.ForwardRequest\x1a!.raftchat.peer.v1.ForwardResponse\x12T\n" +
-	"\tReadIndex\x12\".raftchat.peer.v1.ReadIndexRequest\x1a#.raftchat.peer.v1.ReadIndexResponse\x12E\n" +
-	"\x04Mark\x12\x1d.raftchat.peer.v1.MarkRequest\x1a\x1e.raftchat.peer.v1.MarkResponse\x12M\n" +
+	"\tReadIndex\x12\".raftchat.peer.v1.ReadIndexRequest\x1a#.raftchat.peer.v1.ReadIndexResponse\x12]\n" +
+	"\fGetStateHash\x12%.raftchat.peer.v1.GetStateHashRequest\x1a&.raftchat.peer.v1.GetStateHashResponse\x12M\n" +
 	"\x06Backup\x12\x1f.raftchat.peer.v1.BackupRequest\x1a .raftchat.peer.v1.BackupResponse0\x01\x12Z\n" +
 	"\vCurrentTerm\x12$.raftchat.peer.v1.CurrentTermRequest\x1a%.raftchat.peer.v1.CurrentTermResponse\x12N\n" +
 	"\aPromise\x12 .raftchat.peer.v1.PromiseRequest\x1a!.raftchat.peer.v1.PromiseResponse\x12H\n" +
@@ -1866,34 +1866,34 @@ func file_raftchat_peer_v1_peer_proto_rawDescGZIP() []byte {
 
 var file_raftchat_peer_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 28)
 var file_raftchat_peer_v1_peer_proto_goTypes = []any{
-	(*TunnelRequest)(nil),       // 0: raftchat.peer.v1.TunnelRequest
-	(*TunnelResponse)(nil),      // 1: raftchat.peer.v1.TunnelResponse
-	(*Hello)(nil),               // 2: raftchat.peer.v1.Hello
-	(*ForwardRequest)(nil),      // 3: raftchat.peer.v1.ForwardRequest
-	(*ForwardResponse)(nil),     // 4: raftchat.peer.v1.ForwardResponse
-	(*CommandError)(nil),        // 5: raftchat.peer.v1.CommandError
-	(*ReadIndexRequest)(nil),    // 6: raftchat.peer.v1.ReadIndexRequest
-	(*ReadIndexResponse)(nil),   // 7: raftchat.peer.v1.ReadIndexResponse
-	(*MarkRequest)(nil),         // 8: raftchat.peer.v1.MarkRequest
-	(*MarkResponse)(nil),        // 9: raftchat.peer.v1.MarkResponse
-	(*BackupRequest)(nil),       // 10: raftchat.peer.v1.BackupRequest
-	(*BackupResponse)(nil),      // 11: raftchat.peer.v1.BackupResponse
-	(*CurrentTermRequest)(nil),  // 12: raftchat.peer.v1.CurrentTermRequest
-	(*CurrentTermResponse)(nil), // 13: raftchat.peer.v1.CurrentTermResponse
-	(*PromiseRequest)(nil),      // 14: raftchat.peer.v1.PromiseRequest
-	(*PromiseResponse)(nil),     // 15: raftchat.peer.v1.PromiseResponse
-	(*AdoptRequest)(nil),        // 16: raftchat.peer.v1.AdoptRequest
-	(*AdoptResponse)(nil),       // 17: raftchat.peer.v1.AdoptResponse
-	(*JoinRequest)(nil),         // 18: raftchat.peer.v1.JoinRequest
-	(*JoinResponse)(nil),        // 19: raftchat.peer.v1.JoinResponse
-	(*ProbeRequest)(nil),        // 20: raftchat.peer.v1.ProbeRequest
-	(*ProbeResponse)(nil),       // 21: raftchat.peer.v1.ProbeResponse
-	(*Node)(nil),                // 22: raftchat.peer.v1.Node
-	(*BackupProgress)(nil),      // 23: raftchat.peer.v1.BackupProgress
-	(*SendSignalsRequest)(nil),  // 24: raftchat.peer.v1.SendSignalsRequest
-	(*Signal)(nil),              // 25: raftchat.peer.v1.Signal
-	(*SendSignalsResponse)(nil), // 26: raftchat.peer.v1.SendSignalsResponse
-	nil,                         // 27: raftchat.peer.v1.SendSignalsRequest.PresencesEntry
+	(*TunnelRequest)(nil),        // 0: raftchat.peer.v1.TunnelRequest
+	(*TunnelResponse)(nil),       // 1: raftchat.peer.v1.TunnelResponse
+	(*Hello)(nil),                // 2: raftchat.peer.v1.Hello
+	(*ForwardRequest)(nil),       // 3: raftchat.peer.v1.ForwardRequest
+	(*ForwardResponse)(nil),      // 4: raftchat.peer.v1.ForwardResponse
+	(*CommandError)(nil),         // 5: raftchat.peer.v1.CommandError
+	(*ReadIndexRequest)(nil),     // 6: raftchat.peer.v1.ReadIndexRequest
+	(*ReadIndexResponse)(nil),    // 7: raftchat.peer.v1.ReadIndexResponse
+	(*GetStateHashRequest)(nil),  // 8: raftchat.peer.v1.GetStateHashRequest
+	(*GetStateHashResponse)(nil), // 9: raftchat.peer.v1.GetStateHashResponse
+	(*BackupRequest)(nil),        // 10: raftchat.peer.v1.BackupRequest
+	(*BackupResponse)(nil),       // 11: raftchat.peer.v1.BackupResponse
+	(*CurrentTermRequest)(nil),   // 12: raftchat.peer.v1.CurrentTermRequest
+	(*CurrentTermResponse)(nil),  // 13: raftchat.peer.v1.CurrentTermResponse
+	(*PromiseRequest)(nil),       // 14: raftchat.peer.v1.PromiseRequest
+	(*PromiseResponse)(nil),      // 15: raftchat.peer.v1.PromiseResponse
+	(*AdoptRequest)(nil),         // 16: raftchat.peer.v1.AdoptRequest
+	(*AdoptResponse)(nil),        // 17: raftchat.peer.v1.AdoptResponse
+	(*JoinRequest)(nil),          // 18: raftchat.peer.v1.JoinRequest
+	(*JoinResponse)(nil),         // 19: raftchat.peer.v1.JoinResponse
+	(*ProbeRequest)(nil),         // 20: raftchat.peer.v1.ProbeRequest
+	(*ProbeResponse)(nil),        // 21: raftchat.peer.v1.ProbeResponse
+	(*Node)(nil),                 // 22: raftchat.peer.v1.Node
+	(*BackupProgress)(nil),       // 23: raftchat.peer.v1.BackupProgress
+	(*SendSignalsRequest)(nil),   // 24: raftchat.peer.v1.SendSignalsRequest
+	(*Signal)(nil),               // 25: raftchat.peer.v1.Signal
+	(*SendSignalsResponse)(nil),  // 26: raftchat.peer.v1.SendSignalsResponse
+	nil,                          // 27: raftchat.peer.v1.SendSignalsRequest.PresencesEntry
 }
 var file_raftchat_peer_v1_peer_proto_depIdxs = []int32{
 	5,  // 0: raftchat.peer.v1.ForwardResponse.errors:type_name -> raftchat.peer.v1.CommandError
@@ -1907,7 +1907,7 @@ var file_raftchat_peer_v1_peer_proto_depIdxs = []int32{
 	0,  // 8: raftchat.peer.v1.TunnelService.Tunnel:input_type -> raftchat.peer.v1.TunnelRequest
 	3,  // 9: raftchat.peer.v1.PeerService.Forward:input_type -> raftchat.peer.v1.ForwardRequest
 	6,  // 10: raftchat.peer.v1.PeerService.ReadIndex:input_type -> raftchat.peer.v1.ReadIndexRequest
-	8,  // 11: raftchat.peer.v1.PeerService.Mark:input_type -> raftchat.peer.v1.MarkRequest
+	8,  // 11: raftchat.peer.v1.PeerService.GetStateHash:input_type -> raftchat.peer.v1.GetStateHashRequest
 	10, // 12: raftchat.peer.v1.PeerService.Backup:input_type -> raftchat.peer.v1.BackupRequest
 	12, // 13: raftchat.peer.v1.PeerService.CurrentTerm:input_type -> raftchat.peer.v1.CurrentTermRequest
 	14, // 14: raftchat.peer.v1.PeerService.Promise:input_type -> raftchat.peer.v1.PromiseRequest
@@ -1918,7 +1918,7 @@ var file_raftchat_peer_v1_peer_proto_depIdxs = []int32{
 	1,  // 19: raftchat.peer.v1.TunnelService.Tunnel:output_type -> raftchat.peer.v1.TunnelResponse
 	4,  // 20: raftchat.peer.v1.PeerService.Forward:output_type -> raftchat.peer.v1.ForwardResponse
 	7,  // 21: raftchat.peer.v1.PeerService.ReadIndex:output_type -> raftchat.peer.v1.ReadIndexResponse
-	9,  // 22: raftchat.peer.v1.PeerService.Mark:output_type -> raftchat.peer.v1.MarkResponse
+	9,  // 22: raftchat.peer.v1.PeerService.GetStateHash:output_type -> raftchat.peer.v1.GetStateHashResponse
 	11, // 23: raftchat.peer.v1.PeerService.Backup:output_type -> raftchat.peer.v1.BackupResponse
 	13, // 24: raftchat.peer.v1.PeerService.CurrentTerm:output_type -> raftchat.peer.v1.CurrentTermResponse
 	15, // 25: raftchat.peer.v1.PeerService.Promise:output_type -> raftchat.peer.v1.PromiseResponse

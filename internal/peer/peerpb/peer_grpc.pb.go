@@ -128,16 +128,16 @@ var TunnelService_ServiceDesc = grpc.ServiceDesc{
 }
 
 const (
-	PeerService_Forward_FullMethodName     = "/raftchat.peer.v1.PeerService/Forward"
-	PeerService_ReadIndex_FullMethodName   = "/raftchat.peer.v1.PeerService/ReadIndex"
-	PeerService_Mark_FullMethodName        = "/raftchat.peer.v1.PeerService/Mark"
-	PeerService_Backup_FullMethodName      = "/raftchat.peer.v1.PeerService/Backup"
-	PeerService_CurrentTerm_FullMethodName = "/raftchat.peer.v1.PeerService/CurrentTerm"
-	PeerService_Promise_FullMethodName     = "/raftchat.peer.v1.PeerService/Promise"
-	PeerService_Adopt_FullMethodName       = "/raftchat.peer.v1.PeerService/Adopt"
-	PeerService_Join_FullMethodName        = "/raftchat.peer.v1.PeerService/Join"
-	PeerService_Probe_FullMethodName       = "/raftchat.peer.v1.PeerService/Probe"
-	PeerService_SendSignals_FullMethodName = "/raftchat.peer.v1.PeerService/SendSignals"
+	PeerService_Forward_FullMethodName      = "/raftchat.peer.v1.PeerService/Forward"
+	PeerService_ReadIndex_FullMethodName    = "/raftchat.peer.v1.PeerService/ReadIndex"
+	PeerService_GetStateHash_FullMethodName = "/raftchat.peer.v1.PeerService/GetStateHash"
+	PeerService_Backup_FullMethodName       = "/raftchat.peer.v1.PeerService/Backup"
+	PeerService_CurrentTerm_FullMethodName  = "/raftchat.peer.v1.PeerService/CurrentTerm"
+	PeerService_Promise_FullMethodName      = "/raftchat.peer.v1.PeerService/Promise"
+	PeerService_Adopt_FullMethodName        = "/raftchat.peer.v1.PeerService/Adopt"
+	PeerService_Join_FullMethodName         = "/raftchat.peer.v1.PeerService/Join"
+	PeerService_Probe_FullMethodName        = "/raftchat.peer.v1.PeerService/Probe"
+	PeerService_SendSignals_FullMethodName  = "/raftchat.peer.v1.PeerService/SendSignals"
 )
 
 // PeerServiceClient is the client API for PeerService service.
@@ -153,8 +153,9 @@ type PeerServiceClient interface {
 	// ReadIndex asks the leader for the index up to which the log must be applied
 	// before a linearizable read.
 	ReadIndex(ctx context.Context, in *ReadIndexRequest, opts ...grpc.CallOption) (*ReadIndexResponse, error)
-	// Mark asks a server for the hash of its state at a mark in the log.
-	Mark(ctx context.Context, in *MarkRequest, opts ...grpc.CallOption) (*MarkResponse, error)
+	// GetStateHash asks a server for the hash that it has recorded at a log
+	// entry, for the consistency check.
+	GetStateHash(ctx context.Context, in *GetStateHashRequest, opts ...grpc.CallOption) (*GetStateHashResponse, error)
 	// Backup asks a node for a snapshot of its state in the format of backups.
 	Backup(ctx context.Context, in *BackupRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[BackupResponse], error)
 	// CurrentTerm asks a voter for its raft term. The leader uses it to confirm
@@ -202,10 +203,10 @@ func (c *peerServiceClient) ReadIndex(ctx context.Context, in *ReadIndexRequest,
 	return out, nil
 }
 
-func (c *peerServiceClient) Mark(ctx context.Context, in *MarkRequest, opts ...grpc.CallOption) (*MarkResponse, error) {
+func (c *peerServiceClient) GetStateHash(ctx context.Context, in *GetStateHashRequest, opts ...grpc.CallOption) (*GetStateHashResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	out := new(MarkResponse)
-	err := c.cc.Invoke(ctx, PeerService_Mark_FullMethodName, in, out, cOpts...)
+	out := new(GetStateHashResponse)
+	err := c.cc.Invoke(ctx, PeerService_GetStateHash_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -307,8 +308,9 @@ type PeerServiceServer interface {
 	// ReadIndex asks the leader for the index up to which the log must be applied
 	// before a linearizable read.
 	ReadIndex(context.Context, *ReadIndexRequest) (*ReadIndexResponse, error)
-	// Mark asks a server for the hash of its state at a mark in the log.
-	Mark(context.Context, *MarkRequest) (*MarkResponse, error)
+	// GetStateHash asks a server for the hash that it has recorded at a log
+	// entry, for the consistency check.
+	GetStateHash(context.Context, *GetStateHashRequest) (*GetStateHashResponse, error)
 	// Backup asks a node for a snapshot of its state in the format of backups.
 	Backup(*BackupRequest, grpc.ServerStreamingServer[BackupResponse]) error
 	// CurrentTerm asks a voter for its raft term. The leader uses it to confirm
@@ -342,8 +344,8 @@ func (UnimplementedPeerServiceServer) Forward(context.Context, *ForwardRequest) 
 func (UnimplementedPeerServiceServer) ReadIndex(context.Context, *ReadIndexRequest) (*ReadIndexResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ReadIndex not implemented")
 }
-func (UnimplementedPeerServiceServer) Mark(context.Context, *MarkRequest) (*MarkResponse, error) {
-	return nil, status.Error(codes.Unimplemented, "method Mark not implemented")
+func (UnimplementedPeerServiceServer) GetStateHash(context.Context, *GetStateHashRequest) (*GetStateHashResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method GetStateHash not implemented")
 }
 func (UnimplementedPeerServiceServer) Backup(*BackupRequest, grpc.ServerStreamingServer[BackupResponse]) error {
 	return status.Error(codes.Unimplemented, "method Backup not implemented")
@@ -423,20 +425,20 @@ func _PeerService_ReadIndex_Handler(srv interface{}, ctx context.Context, dec fu
 	return interceptor(ctx, in, info, handler)
 }
 
-func _PeerService_Mark_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
-	in := new(MarkRequest)
+func _PeerService_GetStateHash_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(GetStateHashRequest)
 	if err := dec(in); err != nil {
 		return nil, err
 	}
 	if interceptor == nil {
-		return srv.(PeerServiceServer).Mark(ctx, in)
+		return srv.(PeerServiceServer).GetStateHash(ctx, in)
 	}
 	info := &grpc.UnaryServerInfo{
 		Server:     srv,
-		FullMethod: PeerService_Mark_FullMethodName,
+		FullMethod: PeerService_GetStateHash_FullMethodName,
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
-		return srv.(PeerServiceServer).Mark(ctx, req.(*MarkRequest))
+		return srv.(PeerServiceServer).GetStateHash(ctx, req.(*GetStateHashRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -565,8 +567,8 @@ var PeerService_ServiceDesc = grpc.ServiceDesc{
 			Handler:    _PeerService_ReadIndex_Handler,
 		},
 		{
-			MethodName: "Mark",
-			Handler:    _PeerService_Mark_Handler,
+			MethodName: "GetStateHash",
+			Handler:    _PeerService_GetStateHash_Handler,
 		},
 		{
 			MethodName: "CurrentTerm",

@@ -44,7 +44,7 @@ const (
 	Kind_KIND_HIDE_MESSAGES                Kind = 12
 	Kind_KIND_MARK_READ                    Kind = 13
 	Kind_KIND_RAISE_LEVEL                  Kind = 14
-	Kind_KIND_MARK_STATE                   Kind = 15
+	Kind_KIND_RECORD_STATE_HASH            Kind = 15
 	Kind_KIND_VERIFY_STATE                 Kind = 16
 	Kind_KIND_REMOVE_SERVERS               Kind = 17
 	Kind_KIND_KEEP_SERVERS                 Kind = 18
@@ -128,7 +128,7 @@ var (
 		12: "KIND_HIDE_MESSAGES",
 		13: "KIND_MARK_READ",
 		14: "KIND_RAISE_LEVEL",
-		15: "KIND_MARK_STATE",
+		15: "KIND_RECORD_STATE_HASH",
 		16: "KIND_VERIFY_STATE",
 		17: "KIND_REMOVE_SERVERS",
 		18: "KIND_KEEP_SERVERS",
@@ -209,7 +209,7 @@ var (
 		"KIND_HIDE_MESSAGES":                12,
 		"KIND_MARK_READ":                    13,
 		"KIND_RAISE_LEVEL":                  14,
-		"KIND_MARK_STATE":                   15,
+		"KIND_RECORD_STATE_HASH":            15,
 		"KIND_VERIFY_STATE":                 16,
 		"KIND_REMOVE_SERVERS":               17,
 		"KIND_KEEP_SERVERS":                 18,
@@ -4876,27 +4876,28 @@ func (x *RaiseLevel) GetLevel() uint32 {
 	return 0
 }
 
-// MarkState records the hash of the state, so that the nodes can compare it.
-type MarkState struct {
+// RecordStateHash records the hash of the state, so that the nodes can compare
+// it.
+type RecordStateHash struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
-func (x *MarkState) Reset() {
-	*x = MarkState{}
+func (x *RecordStateHash) Reset() {
+	*x = RecordStateHash{}
 	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *MarkState) String() string {
+func (x *RecordStateHash) String() string {
 	return protoimpl.X.MessageStringOf(x)
 }
 
-func (*MarkState) ProtoMessage() {}
+func (*RecordStateHash) ProtoMessage() {}
 
-func (x *MarkState) ProtoReflect() protoreflect.Message {
+func (x *RecordStateHash) ProtoReflect() protoreflect.Message {
 	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
@@ -4908,17 +4909,17 @@ func (x *MarkState) ProtoReflect() protoreflect.Message {
 	return mi.MessageOf(x)
 }
 
-// Deprecated: Use MarkState.ProtoReflect.Descriptor instead.
-func (*MarkState) Descriptor() ([]byte, []int) {
+// Deprecated: Use RecordStateHash.ProtoReflect.Descriptor instead.
+func (*RecordStateHash) Descriptor() ([]byte, []int) {
 	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{57}
 }
 
-// VerifyState contains the hash that most voters recorded at the last mark. A
-// node that recorded another hash has diverged, and stops.
+// VerifyState contains the hash that most voters have recorded. A node
+// that recorded another hash has diverged, and stops.
 type VerifyState struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Log index of the mark. The command is rejected if this is not the last
-	// mark.
+	// Log index of the RecordStateHash. The command is rejected if a later one
+	// has been applied.
 	Index         uint64 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
 	Hash          uint64 `protobuf:"fixed64,2,opt,name=hash,proto3" json:"hash,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -7959,8 +7960,8 @@ const file_raftchat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\"\"\n" +
 	"\n" +
 	"RaiseLevel\x12\x14\n" +
-	"\x05level\x18\x01 \x01(\rR\x05level\"\v\n" +
-	"\tMarkState\"7\n" +
+	"\x05level\x18\x01 \x01(\rR\x05level\"\x11\n" +
+	"\x0fRecordStateHash\"7\n" +
 	"\vVerifyState\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x12\n" +
 	"\x04hash\x18\x02 \x01(\x06R\x04hash\"Q\n" +
@@ -8119,7 +8120,7 @@ const file_raftchat_fsm_v1_entry_proto_rawDesc = "" +
 	"\n" +
 	"over_quota\x18\f \x01(\bR\toverQuota\x12G\n" +
 	"\x0fimport_outcomes\x18\r \x03(\x0e2\x1e.raftchat.fsm.v1.ImportOutcomeR\x0eimportOutcomes\x12\x16\n" +
-	"\x06detail\x18\x0e \x01(\tR\x06detail*\xc6\x0f\n" +
+	"\x06detail\x18\x0e \x01(\tR\x06detail*\xcd\x0f\n" +
 	"\x04Kind\x12\x14\n" +
 	"\x10KIND_UNSPECIFIED\x10\x00\x12\x15\n" +
 	"\x11KIND_FORM_CLUSTER\x10\x01\x12\x19\n" +
@@ -8136,8 +8137,8 @@ const file_raftchat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x11KIND_SEND_MESSAGE\x10\v\x12\x16\n" +
 	"\x12KIND_HIDE_MESSAGES\x10\f\x12\x12\n" +
 	"\x0eKIND_MARK_READ\x10\r\x12\x14\n" +
-	"\x10KIND_RAISE_LEVEL\x10\x0e\x12\x13\n" +
-	"\x0fKIND_MARK_STATE\x10\x0f\x12\x15\n" +
+	"\x10KIND_RAISE_LEVEL\x10\x0e\x12\x1a\n" +
+	"\x16KIND_RECORD_STATE_HASH\x10\x0f\x12\x15\n" +
 	"\x11KIND_VERIFY_STATE\x10\x10\x12\x17\n" +
 	"\x13KIND_REMOVE_SERVERS\x10\x11\x12\x15\n" +
 	"\x11KIND_KEEP_SERVERS\x10\x12\x12\"\n" +
@@ -8363,7 +8364,7 @@ var file_raftchat_fsm_v1_entry_proto_goTypes = []any{
 	(*HideMessages)(nil),               // 61: raftchat.fsm.v1.HideMessages
 	(*MarkRead)(nil),                   // 62: raftchat.fsm.v1.MarkRead
 	(*RaiseLevel)(nil),                 // 63: raftchat.fsm.v1.RaiseLevel
-	(*MarkState)(nil),                  // 64: raftchat.fsm.v1.MarkState
+	(*RecordStateHash)(nil),            // 64: raftchat.fsm.v1.RecordStateHash
 	(*VerifyState)(nil),                // 65: raftchat.fsm.v1.VerifyState
 	(*ReplaceBackupKey)(nil),           // 66: raftchat.fsm.v1.ReplaceBackupKey
 	(*RemoveServers)(nil),              // 67: raftchat.fsm.v1.RemoveServers

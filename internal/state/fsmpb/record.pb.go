@@ -249,13 +249,12 @@ type Meta struct {
 	ForgottenMs int64 `protobuf:"varint,9,opt,name=forgotten_ms,json=forgottenMs,proto3" json:"forgotten_ms,omitempty"`
 	// Hash of all changes that the log has made, in order.
 	Hash uint64 `protobuf:"fixed64,10,opt,name=hash,proto3" json:"hash,omitempty"`
-	// Number of successful commands, without MarkState and
-	// VerifyState.
+	// Number of successful commands, without RecordStateHash and VerifyState.
 	Changes uint64 `protobuf:"varint,11,opt,name=changes,proto3" json:"changes,omitempty"`
-	// Last mark.
-	Mark *Mark `protobuf:"bytes,12,opt,name=mark,proto3" json:"mark,omitempty"`
-	// Log index of the last mark at which this node and most voters had the same
-	// hash.
+	// Result of the last RecordStateHash.
+	StateHash *StateHash `protobuf:"bytes,12,opt,name=state_hash,json=stateHash,proto3" json:"state_hash,omitempty"`
+	// Log index of the last RecordStateHash at which this node and most voters
+	// had the same hash.
 	VerifiedIndex uint64 `protobuf:"varint,13,opt,name=verified_index,json=verifiedIndex,proto3" json:"verified_index,omitempty"`
 	// Number of commands that were quarantined because they panicked, and the log
 	// index of the last one.
@@ -376,9 +375,9 @@ func (x *Meta) GetChanges() uint64 {
 	return 0
 }
 
-func (x *Meta) GetMark() *Mark {
+func (x *Meta) GetStateHash() *StateHash {
 	if x != nil {
-		return x.Mark
+		return x.StateHash
 	}
 	return nil
 }
@@ -418,8 +417,8 @@ func (x *Meta) GetResetTimeMs() int64 {
 	return 0
 }
 
-// Mark is the hash of the state before an entry with MarkState.
-type Mark struct {
+// StateHash is the hash of the state before an entry with RecordStateHash.
+type StateHash struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Index         uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
 	Hash          uint64                 `protobuf:"fixed64,2,opt,name=hash,proto3" json:"hash,omitempty"`
@@ -428,20 +427,20 @@ type Mark struct {
 	sizeCache     protoimpl.SizeCache
 }
 
-func (x *Mark) Reset() {
-	*x = Mark{}
+func (x *StateHash) Reset() {
+	*x = StateHash{}
 	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[1]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *Mark) String() string {
+func (x *StateHash) String() string {
 	return protoimpl.X.MessageStringOf(x)
 }
 
-func (*Mark) ProtoMessage() {}
+func (*StateHash) ProtoMessage() {}
 
-func (x *Mark) ProtoReflect() protoreflect.Message {
+func (x *StateHash) ProtoReflect() protoreflect.Message {
 	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[1]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
@@ -453,26 +452,26 @@ func (x *Mark) ProtoReflect() protoreflect.Message {
 	return mi.MessageOf(x)
 }
 
-// Deprecated: Use Mark.ProtoReflect.Descriptor instead.
-func (*Mark) Descriptor() ([]byte, []int) {
+// Deprecated: Use StateHash.ProtoReflect.Descriptor instead.
+func (*StateHash) Descriptor() ([]byte, []int) {
 	return file_raftchat_fsm_v1_record_proto_rawDescGZIP(), []int{1}
 }
 
-func (x *Mark) GetIndex() uint64 {
+func (x *StateHash) GetIndex() uint64 {
 	if x != nil {
 		return x.Index
 	}
 	return 0
 }
 
-func (x *Mark) GetHash() uint64 {
+func (x *StateHash) GetHash() uint64 {
 	if x != nil {
 		return x.Hash
 	}
 	return 0
 }
 
-func (x *Mark) GetChanges() uint64 {
+func (x *StateHash) GetChanges() uint64 {
 	if x != nil {
 		return x.Changes
 	}
@@ -4118,7 +4117,7 @@ var File_raftchat_fsm_v1_record_proto protoreflect.FileDescriptor
 
 const file_raftchat_fsm_v1_record_proto_rawDesc = "" +
 	"\n" +
-	"\x1craftchat/fsm/v1/record.proto\x12\x0fraftchat.fsm.v1\x1a\x1braftchat/fsm/v1/entry.proto\"\x8a\x04\n" +
+	"\x1craftchat/fsm/v1/record.proto\x12\x0fraftchat.fsm.v1\x1a\x1braftchat/fsm/v1/entry.proto\"\x9a\x04\n" +
 	"\x04Meta\x12\x16\n" +
 	"\x06format\x18\x01 \x01(\rR\x06format\x12\x14\n" +
 	"\x05level\x18\x02 \x01(\rR\x05level\x12\x1d\n" +
@@ -4132,14 +4131,15 @@ const file_raftchat_fsm_v1_record_proto_rawDesc = "" +
 	"\fforgotten_ms\x18\t \x01(\x03R\vforgottenMs\x12\x12\n" +
 	"\x04hash\x18\n" +
 	" \x01(\x06R\x04hash\x12\x18\n" +
-	"\achanges\x18\v \x01(\x04R\achanges\x12)\n" +
-	"\x04mark\x18\f \x01(\v2\x15.raftchat.fsm.v1.MarkR\x04mark\x12%\n" +
+	"\achanges\x18\v \x01(\x04R\achanges\x129\n" +
+	"\n" +
+	"state_hash\x18\f \x01(\v2\x1a.raftchat.fsm.v1.StateHashR\tstateHash\x12%\n" +
 	"\x0everified_index\x18\r \x01(\x04R\rverifiedIndex\x12 \n" +
 	"\vquarantined\x18\x0e \x01(\x04R\vquarantined\x12)\n" +
 	"\x10quarantine_index\x18\x0f \x01(\x04R\x0fquarantineIndex\x12\x1b\n" +
 	"\thas_sinks\x18\x10 \x01(\bR\bhasSinks\x12\"\n" +
-	"\rreset_time_ms\x18\x11 \x01(\x03R\vresetTimeMs\"J\n" +
-	"\x04Mark\x12\x14\n" +
+	"\rreset_time_ms\x18\x11 \x01(\x03R\vresetTimeMs\"O\n" +
+	"\tStateHash\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x12\n" +
 	"\x04hash\x18\x02 \x01(\x06R\x04hash\x12\x18\n" +
 	"\achanges\x18\x03 \x01(\x04R\achanges\"\xa9\x05\n" +
@@ -4530,7 +4530,7 @@ var file_raftchat_fsm_v1_record_proto_goTypes = []any{
 	(FileStatus)(0),              // 1: raftchat.fsm.v1.FileStatus
 	(SinkEventKind)(0),           // 2: raftchat.fsm.v1.SinkEventKind
 	(*Meta)(nil),                 // 3: raftchat.fsm.v1.Meta
-	(*Mark)(nil),                 // 4: raftchat.fsm.v1.Mark
+	(*StateHash)(nil),            // 4: raftchat.fsm.v1.StateHash
 	(*Account)(nil),              // 5: raftchat.fsm.v1.Account
 	(*Skeleton)(nil),             // 6: raftchat.fsm.v1.Skeleton
 	(*Profile)(nil),              // 7: raftchat.fsm.v1.Profile
@@ -4573,7 +4573,7 @@ var file_raftchat_fsm_v1_record_proto_goTypes = []any{
 	(*Result)(nil),               // 44: raftchat.fsm.v1.Result
 }
 var file_raftchat_fsm_v1_record_proto_depIdxs = []int32{
-	4,  // 0: raftchat.fsm.v1.Meta.mark:type_name -> raftchat.fsm.v1.Mark
+	4,  // 0: raftchat.fsm.v1.Meta.state_hash:type_name -> raftchat.fsm.v1.StateHash
 	38, // 1: raftchat.fsm.v1.Account.kind:type_name -> raftchat.fsm.v1.AccountKind
 	39, // 2: raftchat.fsm.v1.Room.kind:type_name -> raftchat.fsm.v1.RoomKind
 	40, // 3: raftchat.fsm.v1.Room.rules:type_name -> raftchat.fsm.v1.Rules
