@@ -33,6 +33,10 @@ const (
 
 	// typingPause is the time between two messages.
 	typingPause = 250 * time.Millisecond
+
+	// backlogAge is minAge of backlog.ts. A list that has missed an older message
+	// stays at that message, and does not follow to the end.
+	backlogAge = 10 * time.Second
 )
 
 // platform runs the shop as one process, and replaces it at each deployment.
@@ -115,7 +119,8 @@ func (p *platform) deploy(hasOutage bool) error {
 
 // TestDeployments: the shop is deployed again and again, also while its bucket
 // fails. A buyer types messages all the time, and the seller has a draft. Each
-// message arrives once, the draft stays, and nobody clicks.
+// message arrives once, the draft stays, and the seller's list follows the new
+// messages by itself.
 func TestDeployments(t *testing.T) {
 	waits.enter(t)
 	needBrowser(t)
@@ -138,14 +143,22 @@ func TestDeployments(t *testing.T) {
 			sam.write("[part=input]", "a draft")
 
 			var want []string
-			say := func() {
-				want = append(want, fmt.Sprint("message ", len(want)+1))
-				alice.insertText(want[len(want)-1])
+			say := func() (text string) {
+				text = fmt.Sprint("message ", len(want)+1)
+				want = append(want, text)
+				alice.insertText(text)
 				alice.press("Enter")
+				return text
+			}
+
+			// A list that fits on the screen would always be at its end.
+			for !eval[bool](t, sam, `$(".scroll").scrollTop > 0`) {
+				sam.waitForEnd(say())
 			}
 
 			for i := 1; i <= deployments; i++ {
 				hasOutage := heavy.Choose(i == deployments && !hasVolume, i%5 == 0)
+				start := time.Now()
 				deployed := make(chan error, 1)
 				go func() { deployed <- p.deploy(hasOutage) }()
 				for len(deployed) == 0 {
@@ -154,15 +167,19 @@ func TestDeployments(t *testing.T) {
 				}
 				assert.NoError(t, <-deployed, "deployment %d", i)
 
-				say()
-				newest := want[len(want)-1]
+				newest := say()
 				alice.hasOnce(newest)
 
-				// The seller's page receives the message by itself. But it stays at
-				// the first message that it has missed, and draws at most 200.
+				// Only after a long deployment may the seller have to jump to the end.
 				sam.waitFor(`import("/chat/ui.js").then((ui) => ui.session.mirror.rooms[0]?.last?.text === %s)`, quote(newest))
-				sam.run(`$("chat-timeline").showNewest()`)
+				if time.Since(start) >= backlogAge {
+					sam.run(`$("chat-timeline").showNewest()`)
+				}
+				sam.waitForEnd(newest)
 				sam.hasOnce(newest)
+
+				// After any deployment, the list follows the next message.
+				sam.waitForEnd(say())
 				sam.expect(`$focused().value`, "a draft")
 			}
 
