@@ -166,9 +166,9 @@ func TestLease_Replaced(t *testing.T) {
 	}
 }
 
-// TestLease_LateWrite: a renewal that was on its way during a restore does not
+// TestLease_DelayedWrite: a renewal that was on its way during a restore does not
 // give the bucket back to the former owner.
-func TestLease_LateWrite(t *testing.T) {
+func TestLease_DelayedWrite(t *testing.T) {
 	withOwner(t, func(t *testing.T, host *buckettest.Memory, a *fakeCluster) {
 		ctx := t.Context()
 		id := nodeinfo.NewRestoredID("a")
@@ -184,6 +184,100 @@ func TestLease_LateWrite(t *testing.T) {
 		wantOwner(t, restored)
 		wantReader(t, a.start(), cluster.ClusterReplaced)
 	})
+}
+
+// TestLease_DelayedWriteWithoutLeader: a renewal from before a power loss
+// arrives after the takeover, while the cluster has no leader. The next leader
+// repairs that, unless the cluster's own lease has ended; see the limits in
+// DESIGN.md.
+func TestLease_DelayedWriteWithoutLeader(t *testing.T) {
+	for _, leaderless := range []time.Duration{RenewInterval, LeaseTime + RenewInterval} {
+		withOwner(t, func(t *testing.T, host *buckettest.Memory, a *fakeCluster) {
+			delayed := must.Get(ReadLease(t.Context(), host))
+			delayed.Version = "delayed"
+
+			a.kill()
+			a.reboot()
+			a.start()
+			time.Sleep(2 * LeaseTime)
+			wantOwner(t, a)
+
+			a.elect(-1)
+			must.Do(writeLease(t.Context(), host, delayed))
+			time.Sleep(leaderless)
+			a.elect(1)
+			time.Sleep(3 * LeaseTime)
+
+			if leaderless < LeaseTime {
+				wantOwner(t, a)
+			} else {
+				wantNeedsOperator(t, a, cluster.BucketOfOtherCluster)
+			}
+		})
+	}
+}
+
+// TestLease_DelayedWriteAndElection: a renewal from before a restart arrives
+// just before an election. The new leader has not read the lease with the new
+// generation, and so cannot repair it; see the limits in DESIGN.md.
+func TestLease_DelayedWriteAndElection(t *testing.T) {
+	withOwner(t, func(t *testing.T, host *buckettest.Memory, a *fakeCluster) {
+		delayed := must.Get(ReadLease(t.Context(), host))
+		delayed.Version = "delayed"
+
+		a.kill()
+		a.elect(-1)
+		a.start()
+		time.Sleep(time.Second) // each node reads the lease
+		a.elect(0)
+		time.Sleep(time.Second) // the leader replaces the generation
+		synctest.Wait()
+
+		must.Do(writeLease(t.Context(), host, delayed))
+		a.elect(1)
+		time.Sleep(3 * LeaseTime)
+		wantNeedsOperator(t, a, cluster.BucketDiffers)
+	})
+}
+
+// TestLease_DelayedWriteAfterTakeovers: the owner recognizes a delayed renewal
+// after one takeover, but not after two; see the limits in DESIGN.md.
+func TestLease_DelayedWriteAfterTakeovers(t *testing.T) {
+	for _, takeovers := range []int{1, 2} {
+		withOwner(t, func(t *testing.T, host *buckettest.Memory, a *fakeCluster) {
+			delayed := must.Get(ReadLease(t.Context(), host))
+			delayed.Version = "delayed"
+
+			for range takeovers {
+				a.kill()
+				a.reboot()
+				a.start()
+				time.Sleep(2 * LeaseTime)
+			}
+			must.Do(writeLease(t.Context(), host, delayed))
+			time.Sleep(3 * LeaseTime)
+
+			if takeovers == 1 {
+				wantOwner(t, a)
+			} else {
+				wantNeedsOperator(t, a, cluster.BucketOfOtherCluster)
+			}
+		})
+	}
+}
+
+// wantNeedsOperator expects that no node of a cluster can put objects until an
+// operator takes the bucket.
+func wantNeedsOperator(t *testing.T, c *fakeCluster, code cluster.Code) {
+	t.Helper()
+	for _, b := range c.nodes {
+		assert.Error(t, put(t.Context(), b, "file"))
+		wantFinding(t, b, code)
+	}
+
+	want(t, Transfer(t.Context(), c.host, c.id()), nil)
+	time.Sleep(RenewInterval + checkTime)
+	wantOwner(t, c)
 }
 
 func TestTake_OwnerReturns(t *testing.T) {

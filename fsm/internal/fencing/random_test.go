@@ -7,6 +7,7 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -58,8 +59,35 @@ type world struct {
 	sites   []*site
 	changes []change
 	trace   []string
+	renewal renewal // the last one
+}
 
-	hadLateWrite, lostNewLease bool // see mayNeedOperator
+// renewal is a write of the lease that has arrived in time, and what has
+// happened to the lease since. The next renewal repairs all of that.
+type renewal struct {
+	owner *site
+	time  time.Time
+	lease Lease
+
+	wasOverwritten  bool // by a delayed write
+	hadUnknownWrite bool // the owner cannot recognize one of the delayed writes
+	wasDeletedNew   bool // before the owner had a base
+}
+
+// recognizes reports whether the owner can tell that a lease is a delayed
+// write: it has the owner's places, or comes from the owner's predecessor.
+func (r renewal) recognizes(l Lease) bool {
+	predecessor := r.lease.TakenFrom
+	isRival := l.TakenFrom == predecessor
+	hadGeneration := l.OldGeneration != nil && *l.OldGeneration == predecessor
+	return maps.Equal(l.Servers, r.lease.Servers) || l.Generation == predecessor || (hadGeneration && !isRival)
+}
+
+// period is the time of a fault.
+type period struct{ from, to time.Time }
+
+func overlaps(periods []period, from, to time.Time) bool {
+	return slices.ContainsFunc(periods, func(p period) bool { return p.from.Before(to) && p.to.After(from) })
 }
 
 // site is a cluster, and its faulty way to the bucket.
@@ -71,7 +99,10 @@ type site struct {
 
 	pausedUntil, cutUntil time.Time
 	delay                 time.Duration // of the next write of the lease
-	faults                [][2]time.Time
+
+	faults     []period // of all kinds, with their aftermath
+	leaderless []period // because of a stop or an election
+	outages    []period // because of a pause or a lost bucket
 }
 
 // change is a Put or Delete that a Bucket has allowed.
@@ -146,6 +177,7 @@ func (w *world) run(isDrill bool) {
 	l := must.Get(ReadLease(w.ctx, w.host))
 	if !w.isUsed() && w.mayNeedOperator() {
 		w.logf("an operator takes the bucket")
+		w.t.Log("the schedule has reached a limit, and needs an operator")
 		must.Do(Seize(w.ctx, w.host, cmp.Or(l.Cluster, first.cluster.id())))
 	}
 	time.Sleep(3 * LeaseTime)
@@ -213,7 +245,15 @@ func (w *world) disturb(s *site) {
 		defer w.mu.Unlock()
 		f()
 	}
+	during := period{time.Now(), time.Now().Add(d)}
+	beginOutage := func(until *time.Time) {
+		set(func() {
+			*until = during.to
+			s.outages = append(s.outages, during)
+		})
+	}
 	restartLater := func() {
+		set(func() { s.leaderless = append(s.leaderless, period{during.from, time.Now().Add(d)}) })
 		w.goroutines.Go(func() {
 			time.Sleep(d)
 			c.start()
@@ -242,14 +282,14 @@ func (w *world) disturb(s *site) {
 			c.elect(-1)
 			restartLater()
 		}},
-		{"is paused", func() { set(func() { s.pausedUntil = time.Now().Add(d) }) }},
-		{"loses the bucket", func() { set(func() { s.cutUntil = time.Now().Add(d) }) }},
-		{"has a late write", func() { set(func() { s.delay = d }) }},
+		{"is paused", func() { beginOutage(&s.pausedUntil) }},
+		{"loses the bucket", func() { beginOutage(&s.cutUntil) }},
+		{"has a delayed write", func() { set(func() { s.delay = d }) }},
 	}
 
 	fault := faults[w.intN(len(faults))]
 	w.logf("%s %s for %v", s.name, fault.name, d)
-	set(func() { s.faults = append(s.faults, [2]time.Time{time.Now(), time.Now().Add(d + LeaseTime)}) })
+	set(func() { s.faults = append(s.faults, period{time.Now(), time.Now().Add(d + LeaseTime)}) })
 	fault.begin()
 }
 
@@ -277,7 +317,7 @@ func (s *site) record(kind, key string) (delay time.Duration) {
 		delay = s.delay
 		s.delay = 0
 		if delay > 0 {
-			s.faults = append(s.faults, [2]time.Time{time.Now(), time.Now().Add(delay)})
+			s.faults = append(s.faults, period{time.Now(), time.Now().Add(delay)})
 		}
 	}
 	return delay
@@ -307,15 +347,28 @@ func (s *site) Put(ctx context.Context, key string, r io.Reader, size int64) err
 	must.Do(s.Memory.Put(context.Background(), key, strings.NewReader(string(data)), size))
 	if key == leaseKey {
 		generation, _ := s.cluster.generation()
-		s.world.mu.Lock()
-		if ctx.Err() != nil || generation != generationBefore {
-			s.world.hadLateWrite = true
-		}
-		s.world.mu.Unlock()
-		l := must.Get(ReadLease(context.Background(), s.Memory))
-		s.world.logf("    %s writes the generation %.4s, taken from %.4s, for %d servers", s.name, l.Generation, l.TakenFrom, len(l.Servers))
+		s.noteLease(ctx.Err() != nil || generation != generationBefore)
 	}
 	return s.pass()
+}
+
+// noteLease records that a lease of the site has arrived in the bucket. The
+// write is delayed if its node has given it up, or if another leader of the
+// site has replaced the generation meanwhile.
+func (s *site) noteLease(isDelayed bool) {
+	w := s.world
+	l := must.Get(ReadLease(context.Background(), s.Memory))
+	w.logf("    %s writes the generation %.4s, taken from %.4s, for %d servers; delayed: %t",
+		s.name, l.Generation, l.TakenFrom, len(l.Servers), isDelayed)
+
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if isDelayed {
+		w.renewal.wasOverwritten = true
+		w.renewal.hadUnknownWrite = w.renewal.hadUnknownWrite || !w.renewal.recognizes(l)
+	} else {
+		w.renewal = renewal{owner: s, time: time.Now(), lease: l}
+	}
 }
 
 func (s *site) Delete(_ context.Context, key string) error {
@@ -329,13 +382,19 @@ func (w *world) isUsed() bool {
 	return time.Since(w.changes[len(w.changes)-1].time) < LeaseTime
 }
 
-// mayNeedOperator reports whether one of the limits in DESIGN.md applies: a
-// write of the lease has arrived after the node had given it up or another leader
-// had replaced the generation, or the lease was deleted before its new owner had a base.
+// mayNeedOperator reports whether one of the three cases applies in which
+// DESIGN.md allows that no cluster continues. Only faults that follow the very
+// last renewal count.
 func (w *world) mayNeedOperator() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.hadLateWrite || w.lostNewLease
+
+	r := w.renewal
+	end := r.time.Add(LeaseTime)
+	lostLeader := overlaps(r.owner.leaderless, r.time, end)
+	missedLastRetry := overlaps(r.owner.outages, end.Add(-2*retryInterval), end)
+	missedRepair := r.wasOverwritten && (lostLeader || missedLastRetry)
+	return missedRepair || r.hadUnknownWrite || r.wasDeletedNew
 }
 
 func (w *world) deleteLease() {
@@ -345,7 +404,7 @@ func (w *world) deleteLease() {
 
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.lostNewLease = w.lostNewLease || isNew
+	w.renewal.wasDeletedNew = w.renewal.wasDeletedNew || isNew
 }
 
 // isLive reports whether a site has used the bucket shortly before a time, has
@@ -356,9 +415,8 @@ func (w *world) isLive(s *site, at time.Time) bool {
 			return c.site == s && strings.HasPrefix(c.key, BackupPrefix) && c.time.After(from) && c.time.Before(to)
 		}
 	}
-	isNear := func(f [2]time.Time) bool { return f[0].Before(at) && f[1].After(at.Add(-time.Minute)) }
 	return slices.ContainsFunc(w.changes, isUse(at.Add(-2*LeaseTime), at)) &&
-		!slices.ContainsFunc(s.faults, isNear) &&
+		!overlaps(s.faults, at.Add(-time.Minute), at) &&
 		slices.ContainsFunc(w.changes, isUse(at, time.Now()))
 }
 
