@@ -292,6 +292,33 @@ func TestDrain_Reelected(t *testing.T) {
 	})
 }
 
+// TestDrain_RestartedLeader expects that a leader can pass the leadership to the
+// only other running voter, although that voter has tunnels to the leader's
+// former process.
+func TestDrain_RestartedLeader(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := chattest.New(t, 3)
+		leader, successor, absent := c.Nodes[0], c.Nodes[1], c.Nodes[2]
+		makeLeader := func(n *chattest.Node) {
+			if old := c.Leader(); old != n {
+				must.Do(old.Admin().TransferLeadership(t.Context(), n.Name))
+			}
+			time.Sleep(time.Second)
+		}
+
+		makeLeader(successor) // opens the tunnels
+		makeLeader(absent)
+		leader.Kill()
+		time.Sleep(time.Second)
+		leader.Restart()
+		time.Sleep(3 * time.Second)
+		makeLeader(leader)
+		absent.Kill()
+
+		expectWithin(t, 500*time.Millisecond, func() { must.Do(leader.Drain(t.Context())) })
+	})
+}
+
 // TestDrain_AllNodes expects that nothing waits for a cluster that has stopped.
 func TestDrain_AllNodes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

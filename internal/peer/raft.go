@@ -65,6 +65,10 @@ const (
 	// longer gap means that the server did not respond to heartbeats in
 	// between.
 	maxFailureGap = 2 * tunnel.KeepaliveTimeout
+
+	// maxDeadTunnelDelay is the time in which a call fails on a tunnel that has
+	// ended. A later failure is probably a timeout, which a retry would double.
+	maxDeadTunnelDelay = 250 * time.Millisecond
 )
 
 var (
@@ -178,12 +182,25 @@ var errMuted = errors.New("this node steps down")
 // the same candidate the same vote again without checking the candidate's log.
 // Without the ID, two servers that exchange their addresses would look like one
 // candidate.
+//
+// The pool may still have tunnels to a former process of that server, and raft
+// asks only once in each election. So a call that fails at once is retried on a
+// new tunnel. A repeated request is safe: a server votes once in each term.
 func (r *RaftTransport) RequestVote(
 	id raft.ServerID, a raft.ServerAddress, req *raft.RequestVoteRequest, resp *raft.RequestVoteResponse,
 ) error {
 	named := *req
 	named.Addr = []byte(dialTarget(raft.ServerID(req.ID), raft.ServerAddress(req.Addr)))
-	return r.callerOf(id, a).control.RequestVote(id, dialTarget(id, a), &named, resp)
+
+	control := r.callerOf(id, a).control
+	start := time.Now()
+	err := control.RequestVote(id, dialTarget(id, a), &named, resp)
+	if err == nil || time.Since(start) > maxDeadTunnelDelay {
+		return err
+	}
+
+	control.CloseStreams()
+	return control.RequestVote(id, dialTarget(id, a), &named, resp)
 }
 
 // DecodePeer returns the address of a caller, without the server ID that

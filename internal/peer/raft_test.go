@@ -613,3 +613,32 @@ func TestRaft_HeartbeatAfterReset(t *testing.T) {
 		assert.NoError(t, err)
 	})
 }
+
+// A follower's tunnels may be as old as the last election. If the leader has
+// restarted since then, they must not cost the follower that leader's vote.
+func TestRaft_VoteAfterReset(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newRaftPair(t, nil)
+		p.handle = func(rpc raft.RPC) { rpc.Respond(&raft.RequestVoteResponse{Granted: true}, nil) }
+		requestVote := func() (bool, error) {
+			var resp raft.RequestVoteResponse
+			err := p.a.RequestVote("b", "b", &raft.RequestVoteRequest{RPCHeader: fromA, Term: 3}, &resp)
+			return resp.Granted, err
+		}
+		for range 3 {
+			go func() { _, _ = requestVote() }()
+		}
+		time.Sleep(time.Second)
+		assert.Equal(t, 3, p.openTunnels.Load())
+
+		p.net.Reject("a", "b") // otherwise most tunnels get a successor
+		p.net.Reset("a", "b")
+		time.Sleep(10 * time.Millisecond)
+		p.net.Heal("a", "b")
+		time.Sleep(time.Second)
+
+		granted, err := requestVote()
+		assert.NoError(t, err)
+		assert.True(t, granted)
+	})
+}
