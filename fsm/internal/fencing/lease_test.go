@@ -535,6 +535,38 @@ func TestLease_Paused(t *testing.T) {
 	})
 }
 
+// TestLease_HangingRenewal: one read or write that hangs does not end the lease
+// of a running owner, so a restore that waits for its end never gets it.
+func TestLease_HangingRenewal(t *testing.T) {
+	for _, method := range []string{"Open", "Put"} {
+		t.Run(method, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				host := buckettest.NewMemory()
+				a := newCluster(t, "a", host, 1).start()
+				time.Sleep(2 * LeaseTime)
+
+				// This call returns just after a renewal.
+				_, err := AwaitEnd(t.Context(), host, nil)
+				want(t, err, chaterr.ErrBucketInUse)
+
+				var hasHung atomic.Bool
+				host.Intercept(func(ctx context.Context, call buckettest.Call) error {
+					isOwner := ctx != t.Context()
+					if isOwner && call.Method == method && !hasHung.Swap(true) {
+						<-ctx.Done()
+					}
+					return ctx.Err()
+				})
+
+				_, err = AwaitEnd(t.Context(), host, nil)
+				want(t, err, chaterr.ErrBucketInUse)
+				assert.True(t, hasHung.Load())
+				want(t, put(t.Context(), a.node(0), "file"), nil)
+			})
+		})
+	}
+}
+
 // TestLease_Forged: the owner replaces a lease that it could not continue.
 func TestLease_Forged(t *testing.T) {
 	for _, forge := range []func(*Lease){
@@ -631,7 +663,7 @@ func TestLease_OvertakenWrite(t *testing.T) {
 				time.Sleep(time.Second)
 				host.Intercept(nil) // only the first write stays on its way
 				c.elect(1)
-				time.Sleep(RenewInterval)
+				time.Sleep(leaseCallTimeout / 2)
 
 				synctest.Wait()
 				close(arrive)

@@ -21,6 +21,11 @@ const (
 	// deleteTime is how long after the start of its last renewal a leader may
 	// delete. The rest of LeaseTime is for calls that are on their way.
 	deleteTime = 2 * RenewInterval
+	// leaseCallTimeout limits a read or write of the lease, so that the retry of
+	// a renewal that hangs comes before the end of the lease. A bucket that is
+	// always slower cannot keep a lease anyway: a pause, a read and a write
+	// would take more than LeaseTime.
+	leaseCallTimeout = RenewInterval
 	// maxRenewalsSeen is the number of renewals by others that proves to a
 	// waiting leader that it leads a copy. One renewal proves nothing, because
 	// it may be the last write of its own predecessor.
@@ -116,6 +121,9 @@ func (b *Bucket) readState() (o observation, err error) {
 
 // callLease is call for a read or write of the lease.
 func (b *Bucket) callLease(ctx context.Context, f func(context.Context) error) error {
+	ctx, cancel := context.WithTimeoutCause(ctx, leaseCallTimeout, errStalled)
+	defer cancel()
+
 	err := b.call(ctx, f)
 	if errors.Is(err, chaterr.ErrBucketUnavailable) {
 		b.leaseState.failedAt = time.Now()
