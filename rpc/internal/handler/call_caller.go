@@ -107,14 +107,11 @@ func (s *Service) authenticateCall(ctx context.Context, method string) (context.
 		}
 	}
 
-	caller, err := s.authenticateCaller(ctx, access)
+	callerCtx, err := s.authenticateCaller(ctx, access)
 	if access == accessRotate && errors.Is(err, chaterr.ErrUnauthenticated) && !s.hasIdentity(ctx) {
 		return ctx, nil
 	}
-	if err != nil {
-		return nil, err
-	}
-	return s.withCaller(ctx, caller)
+	return callerCtx, err
 }
 
 // bearerToken returns the session token in the metadata of a call, and its
@@ -134,45 +131,51 @@ func bearerToken(ctx context.Context) (token string, hash []byte, err error) {
 	return token, hash, nil
 }
 
-// authenticateCaller returns the account and the session of the caller, after
-// this node has reached the state that the call asks for. So that
-// unauthenticated clients cannot make calls wait, the wait begins only after
-// the caller is authenticated.
-func (s *Service) authenticateCaller(ctx context.Context, access access) (state.Actor, error) {
+// authenticateCaller returns a context for callerFromContext, after this node
+// has reached the state that the call asks for. So that unauthenticated clients
+// cannot make calls wait, the wait begins only after the caller is
+// authenticated.
+func (s *Service) authenticateCaller(ctx context.Context, access access) (context.Context, error) {
 	wait, err := s.requiredState(ctx)
 	if err != nil {
-		return state.Actor{}, err
+		return nil, err
 	}
 
 	user, hasIdentity, err := s.identify(ctx)
 	if err != nil {
-		return state.Actor{}, err
+		return nil, err
 	}
 	if hasIdentity {
 		if err := s.checkExpectedUser(ctx, user.ID); err != nil {
-			return state.Actor{}, err
+			return nil, err
 		}
 		if wait != nil {
 			if err := wait(ctx); err != nil {
-				return state.Actor{}, err
+				return nil, err
 			}
 		}
-		return s.authenticateHostUser(ctx, user, access)
+		return s.withHostUser(ctx, user, access)
 	}
 
 	_, hash, err := bearerToken(ctx)
 	if err != nil {
-		return state.Actor{}, err
+		return nil, err
 	}
 	caller, err := s.findSession(ctx, hash)
-	if err != nil || wait == nil {
-		return caller, err
+	if err != nil {
+		return nil, err
 	}
 
-	if err := wait(ctx); err != nil {
-		return state.Actor{}, err
+	if wait != nil {
+		if err := wait(ctx); err != nil {
+			return nil, err
+		}
+		// The session may have ended in the newer state.
+		if caller, err = s.findSession(ctx, hash); err != nil {
+			return nil, err
+		}
 	}
-	return s.findSession(ctx, hash) // the session may have ended in the newer state
+	return s.withCaller(ctx, caller)
 }
 
 // findSession returns the session of a token. A session that is missing on this

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -26,6 +27,14 @@ func (h *testHost) authenticateAs(user Identity, ip string) (context.Context, er
 	h.options.Authenticator = func(context.Context) (Identity, error) { return user, nil }
 	ctx := peer.NewContext(h.t.Context(), &peer.Peer{Addr: &net.TCPAddr{IP: net.ParseIP(ip), Port: 1}})
 	return h.authenticateCall(ctx, chatpb.AccountService_GetOwnAccount_FullMethodName)
+}
+
+// promote makes a guest a full user, as the application does at a sign-up.
+func (h *testHost) promote(user string) {
+	ctx := context.WithValue(h.t.Context(), adminCallerKey{}, adminCaller{isTrusted: true})
+	request := &adminpb.UpdateAccountRequest{User: user, Kind: chatpb.AccountKind_ACCOUNT_KIND_PERSON}
+	_, err := adminService{Service: h.Service}.UpdateAccount(ctx, request)
+	assert.NoError(h.t, err)
 }
 
 // TestHostGuest_SharesLimits: few of a thousand visitors from one address get an
@@ -131,15 +140,9 @@ func TestHostGuest_Lifecycle(t *testing.T) {
 func TestHostGuest_Promoted(t *testing.T) {
 	const ip = "203.0.113.1"
 	h := newTestHost(t, zap.NewNop())
-	promote := func() {
-		ctx := context.WithValue(t.Context(), adminCallerKey{}, adminCaller{isTrusted: true})
-		request := &adminpb.UpdateAccountRequest{User: "visitor", Kind: chatpb.AccountKind_ACCOUNT_KIND_PERSON}
-		_, err := adminService{Service: h.Service}.UpdateAccount(ctx, request)
-		assert.NoError(t, err)
-	}
 
 	waiting := must.Get(h.authenticateAs(Identity{ID: "visitor", Guest: true}, ip))
-	promote()
+	h.promote("visitor")
 	_, err := roomService{Service: h.Service}.ListRooms(waiting, &chatpb.ListRoomsRequest{})
 	assert.IsError(t, err, chaterr.ErrUnauthenticated)
 	assert.NoError(t, h.withView(func(v *state.View) error {
@@ -149,6 +152,51 @@ func TestHostGuest_Promoted(t *testing.T) {
 	}))
 
 	user := callerFromContext(must.Get(h.authenticateAs(Identity{ID: "visitor"}, ip)))
-	promote()
+	h.promote("visitor")
 	assert.Equal(t, user, hostActor(must.Get(h.accountByName("visitor"))))
+}
+
+// watchedReplica calls a function before each read of the state.
+type watchedReplica struct {
+	Replica
+	beforeView func()
+}
+
+func (r watchedReplica) View() (*state.View, error) {
+	r.beforeView()
+	return r.Replica.View()
+}
+
+// TestHostGuest_PromotedDuringAuthentication promotes a guest before each read
+// that the authentication makes. The guest's credentials must never pass as
+// those of the full user.
+func TestHostGuest_PromotedDuringAuthentication(t *testing.T) {
+	const ip = "203.0.113.1"
+	guest := Identity{ID: "visitor", Guest: true}
+	for name, create := range map[string]func(*testHost){
+		"returning": func(h *testHost) { must.Get(h.authenticateAs(guest, ip)) },
+		"named first": func(h *testHost) {
+			must.Get(hostService{Service: h.Service}.EnsureUser(t.Context(), &adminpb.EnsureUserRequest{User: guest.ID}))
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			for promoteAt := int32(1); ; promoteAt++ {
+				h := newTestHost(t, zap.NewNop())
+				create(h)
+				var reads atomic.Int32
+				h.options.Replica = watchedReplica{h.fakeReplica, func() {
+					if reads.Add(1) == promoteAt {
+						h.promote(guest.ID)
+					}
+				}}
+
+				_, err := h.authenticateAs(guest, ip)
+				if reads.Load() < promoteAt { // all reads were tried
+					assert.NoError(t, err)
+					return
+				}
+				assert.IsError(t, err, chaterr.ErrUnauthenticated, "promoted before read %d", promoteAt)
+			}
+		})
+	}
 }

@@ -68,6 +68,25 @@ func (s *Service) hasIdentity(ctx context.Context) bool {
 	return byApplication(ctx) || s.options.Authenticator != nil
 }
 
+// withHostUser authenticates a host user, and adds that caller to a context.
+func (s *Service) withHostUser(ctx context.Context, user Identity, access access) (context.Context, error) {
+	caller, err := s.authenticateHostUser(ctx, user, access)
+	if err != nil {
+		return nil, err
+	}
+	ctx, err = s.withCaller(ctx, caller)
+	if err != nil {
+		return nil, err
+	}
+
+	// The steps above read the state several times. A guest who was promoted
+	// between two reads must not act as the full user.
+	if user.Guest && !isHostGuest(ctx) {
+		return nil, errNoGuest
+	}
+	return ctx, nil
+}
+
 // authenticateHostUser returns the account and the session of a host user. If
 // necessary, it creates the account.
 func (s *Service) authenticateHostUser(ctx context.Context, user Identity, access access) (state.Actor, error) {
