@@ -135,7 +135,8 @@ func (s *tenantSite) sign(user, cluster string) string {
 	return signed + "." + encode(mac.Sum(nil))
 }
 
-// ServeHTTP serves the page with the room TENANT:support, and its tokens.
+// ServeHTTP serves the page with the room TENANT:support, and its tokens. With
+// the parameter "badge", the page has only the number of unread messages.
 func (s *tenantSite) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	tenant, user := r.FormValue("tenant"), r.FormValue("user")
 	if r.URL.Path == "/token" {
@@ -144,12 +145,16 @@ func (s *tenantSite) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 
-	_, _ = fmt.Fprintf(w, `<!doctype html><meta charset="utf-8"><chat-room room-key="%[1]s:support"></chat-room>
+	element := fmt.Sprintf(`<chat-room room-key="%s:support"></chat-room>`, tenant)
+	if r.Form.Has("badge") {
+		element = `<chat-unread></chat-unread>`
+	}
+	_, _ = fmt.Fprintf(w, `<!doctype html><meta charset="utf-8">%[4]s
 	  <script type="module">
 	    const endpoint = "http://%[3]s/%[1]s/chat";
 	    globalThis.ui = await import(endpoint + "/ui.js");
 	    ui.configure({ user: %[2]q, endpoints: [endpoint], token: async () => (await fetch("/token" + location.search)).text() });
-	  </script>`, tenant, user, s.proxyAddr)
+	  </script>`, tenant, user, s.proxyAddr, element)
 }
 
 func (s *tenantSite) open(tenant, user string) person {
@@ -183,7 +188,8 @@ func findRoom(c tenantCluster, user, key string) (id string) {
 
 // TestMoveTenant follows the five steps of the capacity guide. Ann's page is open
 // all the time, and Ben's is offline during the move. The old ID of their room
-// names another of their rooms in the new cluster.
+// names another of their rooms in the new cluster. Sam returns afterwards, to a
+// page that loads his draft only when it is already connected.
 func TestMoveTenant(t *testing.T) {
 	waits.enter(t)
 	ctx := t.Context()
@@ -214,6 +220,12 @@ func TestMoveTenant(t *testing.T) {
 		tab.sees(".row.pending", "unsent of "+tab.name)
 		tab.write(composerField, "draft of "+tab.name)
 	}
+
+	sam := s.open("acme", "sam")
+	sam.hasOnce("before")
+	sam.paste(`[new File(["plan"], "plan.txt")]`)
+	sam.storesFiles(1)
+	sam.navigate("about:blank")
 	annAtSource := s.dial(a, "a", "ann")
 
 	// 1. Lock the users out.
@@ -254,6 +266,12 @@ func TestMoveTenant(t *testing.T) {
 		tab.say("after, " + tab.name)
 		tab.hasOnce("after, " + tab.name)
 	}
+
+	sam.navigate(s.url + "/?tenant=acme&user=sam&badge")
+	sam.waitFor(`globalThis.ui?.session.mirror?.state === "live"`)
+	sam.run(`document.body.insertAdjacentHTML("beforeend", '<chat-room room-key="acme:support"></chat-room>')`)
+	sam.waitFor(`$("dialog textarea")?.value === "plan.txt"`)
+
 	ann.hasOnce("after, ben")
 	assert.Equal(t, []string{"welcome", "before", "after, ann", "after, ben"}, ann.sent())
 	assert.NotContains(t, s.runTool(b, "admin read-messages "+oldID), " of ")

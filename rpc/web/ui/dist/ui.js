@@ -10,5 +10,5 @@
   temml: MIT
 */
 import "./client.js";
-import "./ui/chunk-NEVHZNQH.js";
-export * from "./ui/index-4JS2BT2X.js";
+import "./ui/chunk-XJHKNBHP.js";
+export * from "./ui/index-W7YFDIZR.js";

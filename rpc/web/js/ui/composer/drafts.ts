@@ -219,11 +219,12 @@ export class Draft implements Content {
     if (differs("replyTo")) this.replyTo = now.replyTo;
     if (differs("edit")) this.edit = now.edit;
     if (differs("checkpoint")) this.checkpoint = now.checkpoint;
-    this.followCluster();
 
     // A file keeps its object, which may be the only way to its content.
     const keep = (file: Upload) => Object.assign(this.uploads.find((u) => u.uri === file.uri) ?? {}, file);
     if (differs("files")) this.uploads = now.files.map(keep);
+
+    this.followCluster(); // This step needs the whole draft.
   }
 
   /** flush saves the changes now. */
