@@ -37,7 +37,13 @@ func TestLease_Random(t *testing.T) {
 		t.Run(fmt.Sprint("seed_", seed), func(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
-				w := &world{t: t, host: buckettest.NewMemory(), rng: rand.New(rand.NewPCG(uint64(seed), 0)), start: time.Now()}
+				w := &world{
+					t:      t,
+					host:   buckettest.NewMemory(),
+					start:  time.Now(),
+					plan:   &random{rng: rand.New(rand.NewPCG(uint64(seed), 0))},
+					jitter: &random{rng: rand.New(rand.NewPCG(uint64(seed), 1))},
+				}
 				w.ctx, w.cancel = context.WithCancel(t.Context())
 				w.run(seed%4 == 0)
 			})
@@ -54,8 +60,11 @@ type world struct {
 	cancel     func()
 	goroutines sync.WaitGroup
 
+	// Only the goroutine of run uses plan, so a seed always has the same
+	// clusters and faults. The other goroutines draw from jitter, in any order.
+	plan, jitter *random
+
 	mu      sync.Mutex // guards the fields below, and those of each site
-	rng     *rand.Rand
 	sites   []*site
 	changes []change
 	trace   []string
@@ -113,15 +122,21 @@ type change struct {
 	kind string // "put" or "delete"
 }
 
-func (w *world) intN(n int) int {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return w.rng.IntN(n)
+// random is a source of random numbers that is safe for concurrent use.
+type random struct {
+	mu  sync.Mutex
+	rng *rand.Rand
+}
+
+func (r *random) intN(n int) int {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.rng.IntN(n)
 }
 
 // duration returns up to limit, with as many short durations as long ones.
-func (w *world) duration(limit time.Duration) time.Duration {
-	return time.Duration(w.intN(int(limit/time.Millisecond)>>w.intN(4))) * time.Millisecond
+func (r *random) duration(limit time.Duration) time.Duration {
+	return time.Duration(r.intN(int(limit/time.Millisecond)>>r.intN(4))) * time.Millisecond
 }
 
 func (w *world) logf(format string, args ...any) {
@@ -135,15 +150,15 @@ func (w *world) run(isDrill bool) {
 	must.Do(put(w.ctx, first.cluster.node(0), baseKey))
 
 	for range 30 {
-		time.Sleep(w.duration(LeaseTime))
-		s := w.sites[w.intN(len(w.sites))]
+		time.Sleep(w.plan.duration(LeaseTime))
+		s := w.sites[w.plan.intN(len(w.sites))]
 		switch id := s.cluster.id(); {
-		case len(w.sites) < 4 && w.intN(4) == 0:
-			for range 1 + w.intN(2) { // two of them race
-				id := []string{id, nodeinfo.NewRecoveredID(id), nodeinfo.NewRestoredID(id)}[w.intN(3)]
+		case len(w.sites) < 4 && w.plan.intN(4) == 0:
+			for range 1 + w.plan.intN(2) { // two of them race
+				id := []string{id, nodeinfo.NewRecoveredID(id), nodeinfo.NewRestoredID(id)}[w.plan.intN(3)]
 				w.addSite(id, s, nodeinfo.IsRestoredFrom(id, s.cluster.id()))
 			}
-		case w.intN(10) == 0:
+		case w.plan.intN(10) == 0:
 			// An owner that restarts without a lease has to wait, and counts as
 			// down.
 			if isDrill {
@@ -156,8 +171,8 @@ func (w *world) run(isDrill bool) {
 			}
 		case s == first && isDrill:
 			w.logf("%s restarts or elects", s.name)
-			s.cluster.elect(w.intN(3))
-			if w.intN(2) == 0 {
+			s.cluster.elect(w.plan.intN(3))
+			if w.plan.intN(2) == 0 {
 				s.cluster.kill()
 			}
 			s.cluster.start()
@@ -204,7 +219,7 @@ func (w *world) addSite(id string, from *site, isRestore bool) *site {
 		s.cluster.backup.Window = time.Hour
 	} else {
 		s.cluster = from.cluster.copyAs(id, s)
-		s.cluster.skew = w.duration(2*time.Hour) - 15*time.Minute
+		s.cluster.skew = w.plan.duration(2*time.Hour) - 15*time.Minute
 		w.logf("%s starts as %.20s, from %s", s.name, id, from.name)
 	}
 	w.sites = append(w.sites, s)
@@ -222,7 +237,7 @@ func (w *world) addSite(id string, from *site, isRestore bool) *site {
 
 	for i := range 3 {
 		w.goroutines.Go(func() {
-			for wait.Sleep(w.ctx, w.duration(10*time.Second)+time.Second) {
+			for wait.Sleep(w.ctx, w.jitter.duration(10*time.Second)+time.Second) {
 				b := s.cluster.node(i)
 				if b == nil {
 					continue
@@ -239,7 +254,7 @@ func (w *world) addSite(id string, from *site, isRestore bool) *site {
 // disturb begins a fault that ends by itself.
 func (w *world) disturb(s *site) {
 	c := s.cluster
-	d := w.duration(4 * LeaseTime)
+	d := w.plan.duration(4 * LeaseTime)
 	set := func(f func()) {
 		w.mu.Lock()
 		defer w.mu.Unlock()
@@ -254,10 +269,11 @@ func (w *world) disturb(s *site) {
 	}
 	restartLater := func() {
 		set(func() { s.leaderless = append(s.leaderless, period{during.from, time.Now().Add(d)}) })
+		leader := w.plan.intN(3)
 		w.goroutines.Go(func() {
 			time.Sleep(d)
 			c.start()
-			c.elect(w.intN(3))
+			c.elect(leader)
 		})
 	}
 
@@ -287,7 +303,7 @@ func (w *world) disturb(s *site) {
 		{"has a delayed write", func() { set(func() { s.delay = d }) }},
 	}
 
-	fault := faults[w.intN(len(faults))]
+	fault := faults[w.plan.intN(len(faults))]
 	w.logf("%s %s for %v", s.name, fault.name, d)
 	set(func() { s.faults = append(s.faults, period{time.Now(), time.Now().Add(d + LeaseTime)}) })
 	fault.begin()
@@ -296,7 +312,7 @@ func (w *world) disturb(s *site) {
 // pass delays or fails a request or a response. It ignores the context, as a
 // paused process and a packet on its way do.
 func (s *site) pass() error {
-	time.Sleep(s.world.duration(200 * time.Millisecond))
+	time.Sleep(s.world.jitter.duration(200 * time.Millisecond))
 	s.world.mu.Lock()
 	pause := time.Until(s.pausedUntil)
 	isCut := time.Now().Before(s.cutUntil)
