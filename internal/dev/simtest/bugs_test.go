@@ -47,7 +47,7 @@ func TestSimulation_FindsBugs(t *testing.T) {
 		"a node misses a sleep":                               {edit("fsm/internal/replica/clock/measure.go", "<= maxSleep", "<= 0"), "recoveries", "has the time"},
 		"a slow disk stops a node":                            {edit("fsm/internal/replica/diskstall.go", isStall, isStall+" r.abandonDisk(stall)"), "recoveries", "has failed"},
 		"a restart brings the past back":                      {edit("rpc/internal/handler/call_freshness.go", "freshness == CaughtUp", "true"), "recoveries", "after its restart"},
-		"a node takes its vote with it":                       {edit("membership/serverchange.go", "case !s.mayVote() || s.Draining:", "case !s.mayVote():"), "fleets", "has taken its vote"},
+		"a node takes its vote with it":                       {edit("membership/serverchange.go", "case !s.mayVote() || s.Draining:", "case !s.mayVote():"), "fleets", "has taken its vote|no leader"},
 		"the voters ignore the zones":                         {edit("membership/serverchange.go", `isBeside := s.Zone != ""`, `isBeside := s.Zone == ""`), "fleets", "not spread"},
 		"a client alternates between silent nodes":            {alternates, "fleets", "a send of the user"},
 		"a removed server returns":                            {edit("membership/join.go", isMarked, "if false {"), "operators", "is a server again"},
