@@ -452,7 +452,11 @@ func TestImport_BadFiles(t *testing.T) {
 		must.Do(os.MkdirAll(fileDir(name)+"/dir", 0o700))
 		must.Do(os.WriteFile(fileDir(name)+"/large", make([]byte, 101), 0o600))
 		must.Do(os.WriteFile(fileDir(name)+"/page", []byte("<script>"), 0o600))
-		hasLinks := os.Symlink(secret, fileDir(name)+"/link") == nil
+
+		// Windows can reject a link. Wine 8 reports success, and creates none.
+		_ = os.Symlink(secret, fileDir(name)+"/link")
+		_, err := os.Lstat(fileDir(name) + "/link")
+		hasLinks := err == nil
 
 		run := func(fields string) (importer.Summary, error) {
 			line := `{"room_key":"k","id":"1","time":"1999-01-01T00:00:00Z",` + fields + `}`
@@ -467,7 +471,7 @@ func TestImport_BadFiles(t *testing.T) {
 		}
 		assert.Contains(t, must.Get(run(`"attachments":[{"file":"page"}]`)).Notes[0].Text, "has no sender")
 
-		_, err := run(`"sender":"ann","attachments":[{"file":"page","sha256":"00"}]`)
+		_, err = run(`"sender":"ann","attachments":[{"file":"page","sha256":"00"}]`)
 		assert.Contains(t, fmt.Sprint(err), "sha256")
 		_, err = run(`"sender":"ann","attachments":[{"file":"page","thumbnail_file":"page"}]`)
 		assert.IsError(t, err, client.ErrInvalid)
