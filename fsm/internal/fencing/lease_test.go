@@ -266,6 +266,56 @@ func TestLease_DelayedWriteAfterTakeovers(t *testing.T) {
 	}
 }
 
+// TestLease_SlowRival: two recoveries of one cluster take over together, and
+// the write of one is slow. That one wins, although the other one has already
+// stored files. It deletes nothing before the other one has stopped.
+func TestLease_SlowRival(t *testing.T) {
+	withOwner(t, func(t *testing.T, host *buckettest.Memory, a *fakeCluster) {
+		a.kill()
+		sent, arrive := make(chan struct{}), make(chan struct{})
+		var hasSent atomic.Bool
+		host.Intercept(func(_ context.Context, call buckettest.Call) error {
+			if call.Method == "Put" && !hasSent.Swap(true) {
+				close(sent)
+				<-arrive
+			}
+			return nil
+		})
+
+		slow := a.copyAs(nodeinfo.NewRecoveredID("a"), host).start()
+		time.Sleep(time.Second)
+		fast := a.copyAs(nodeinfo.NewRecoveredID("a"), host).start()
+		<-sent
+		time.Sleep(3 * settleTime)
+		wantOwner(t, fast)
+
+		close(arrive)
+		time.Sleep(RenewInterval)
+		wantReader(t, fast, cluster.BucketOfOtherCluster)
+		wantOwner(t, slow)
+		want(t, slow.node(0).Delete(t.Context(), "file"), errNoLease)
+	})
+}
+
+// TestLease_LostWhileOwnerIsDown: only the lease shows that a clone is not the
+// owner, and a restarted clone does not remember it.
+func TestLease_LostWhileOwnerIsDown(t *testing.T) {
+	withOwner(t, func(t *testing.T, host *buckettest.Memory, a *fakeCluster) {
+		clone := a.copyAs("a", host).start()
+		time.Sleep(2 * LeaseTime)
+
+		a.kill()
+		must.Do(host.Delete(t.Context(), leaseKey))
+		time.Sleep(2 * LeaseTime)
+		want(t, put(t.Context(), clone.node(0), "file"), chaterr.ErrNoBucket)
+
+		clone.kill()
+		clone.start()
+		time.Sleep(2 * LeaseTime)
+		wantOwner(t, clone)
+	})
+}
+
 // wantNeedsOperator expects that no node of a cluster can put objects until an
 // operator takes the bucket.
 func wantNeedsOperator(t *testing.T, c *fakeCluster, code cluster.Code) {

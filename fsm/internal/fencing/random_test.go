@@ -363,14 +363,26 @@ func (s *site) Put(ctx context.Context, key string, r io.Reader, size int64) err
 	must.Do(s.Memory.Put(context.Background(), key, strings.NewReader(string(data)), size))
 	if key == leaseKey {
 		generation, _ := s.cluster.generation()
-		s.noteLease(ctx.Err() != nil || generation != generationBefore)
+		s.noteLease(ctx.Err() != nil || generation != generationBefore || s.wasOvertaken(delay))
 	}
 	return s.pass()
 }
 
+// wasOvertaken reports whether a write of the site was slow, and has replaced
+// a lease that another cluster is renewing.
+func (s *site) wasOvertaken(delay time.Duration) bool {
+	w := s.world
+	w.mu.Lock()
+	defer w.mu.Unlock()
+
+	now := time.Now()
+	wasSlow := delay > 0 || overlaps(s.outages, now.Add(-settleTime), now)
+	return wasSlow && w.renewal.owner != s && now.Sub(w.renewal.time) < deleteTime
+}
+
 // noteLease records that a lease of the site has arrived in the bucket. The
-// write is delayed if its node has given it up, or if another leader of the
-// site has replaced the generation meanwhile.
+// write is delayed if its node has given it up, if another leader of the site
+// has replaced the generation meanwhile, or if another site has overtaken it.
 func (s *site) noteLease(isDelayed bool) {
 	w := s.world
 	l := must.Get(ReadLease(context.Background(), s.Memory))
@@ -423,17 +435,15 @@ func (w *world) deleteLease() {
 	w.renewal.wasDeletedNew = w.renewal.wasDeletedNew || isNew
 }
 
-// isLive reports whether a site has used the bucket shortly before a time, has
-// had no fault in the minute before it, and uses the bucket again later.
+// isLive reports whether a site has stored an object in the 30 seconds before a
+// time, and has had no fault in the minute before it. Each node that may store
+// objects does so at least every 11 seconds.
 func (w *world) isLive(s *site, at time.Time) bool {
-	isUse := func(from, to time.Time) func(change) bool {
-		return func(c change) bool {
-			return c.site == s && strings.HasPrefix(c.key, BackupPrefix) && c.time.After(from) && c.time.Before(to)
-		}
-	}
-	return slices.ContainsFunc(w.changes, isUse(at.Add(-2*LeaseTime), at)) &&
-		!overlaps(s.faults, at.Add(-time.Minute), at) &&
-		slices.ContainsFunc(w.changes, isUse(at, time.Now()))
+	hasUsed := slices.ContainsFunc(w.changes, func(c change) bool {
+		isRecent := c.time.After(at.Add(-2*RenewInterval)) && c.time.Before(at)
+		return c.site == s && strings.HasPrefix(c.key, BackupPrefix) && isRecent
+	})
+	return hasUsed && !overlaps(s.faults, at.Add(-time.Minute), at)
 }
 
 func (w *world) check(isDrill bool) {
