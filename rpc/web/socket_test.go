@@ -426,8 +426,9 @@ func TestSocket_BadInput(t *testing.T) {
 			return ws.NewBinaryFrame(data)
 		}
 		const getStatus = "/raftchat.v1.ClusterService/GetStatus"
-		slowCall := request(&chatpb.SocketRequest{Id: 1, Method: getStatus, Token: new("slow")})
-		login := request(&chatpb.SocketRequest{Id: 9, Method: "/raftchat.v1.RoomService/ListRooms", Token: new("alice")})
+		const listRooms = "/raftchat.v1.RoomService/ListRooms" // needs a user, and so waits for the Authenticator
+		slowCall := request(&chatpb.SocketRequest{Id: 1, Method: listRooms, Token: new("slow")})
+		login := request(&chatpb.SocketRequest{Id: 9, Method: listRooms, Token: new("alice")})
 		begin := ws.NewFrame(ws.OpBinary, false, nil)
 		more := ws.NewFrame(ws.OpContinuation, false, nil)
 
@@ -575,7 +576,7 @@ func TestSocket_FreesMemory(t *testing.T) {
 		for range connCount { // more streams than a session may have concurrently
 			s := h.openSocket()
 			s.subscribe(withToken("alice"))
-			s.start("ClusterService/GetStatus", &chatpb.GetStatusRequest{}, withToken("slow"))
+			s.start("RoomService/ListRooms", &chatpb.ListRoomsRequest{}, withToken("slow"))
 			synctest.Wait()
 			_ = s.Close() // cannot fail
 			synctest.Wait()
