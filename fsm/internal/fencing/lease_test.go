@@ -186,6 +186,31 @@ func TestLease_DelayedWrite(t *testing.T) {
 	})
 }
 
+// TestLease_DelayedWriteAndRestart: the former owner restarts, and reads its
+// delayed renewal before the restore has overwritten it. It wins, but deletes
+// nothing before the restore has stopped; see the limits in DESIGN.md.
+func TestLease_DelayedWriteAndRestart(t *testing.T) {
+	withOwner(t, func(t *testing.T, host *buckettest.Memory, a *fakeCluster) {
+		delayed := must.Get(ReadLease(t.Context(), host))
+		delayed.Version = "delayed"
+
+		a.kill()
+		id := nodeinfo.NewRestoredID("a")
+		want(t, Transfer(t.Context(), host, id), nil)
+		restored := a.copyAs(id, host).start()
+		time.Sleep(2 * LeaseTime)
+		wantOwner(t, restored)
+
+		time.Sleep(RenewInterval / 2) // between two renewals of the restore
+		must.Do(writeLease(t.Context(), host, delayed))
+		a.start()
+		time.Sleep(2 * RenewInterval)
+		wantReader(t, restored, cluster.BucketOfOtherCluster)
+		wantOwner(t, a)
+		want(t, a.node(0).Delete(t.Context(), "file"), errNoLease)
+	})
+}
+
 // TestLease_DelayedWriteWithoutLeader: a renewal from before a power loss
 // arrives after the takeover, while the cluster has no leader. The next leader
 // repairs that, unless the cluster's own lease has ended; see the limits in

@@ -309,10 +309,13 @@ func (w *world) disturb(s *site) {
 	fault.begin()
 }
 
+// maxLatency is the longest time of a request or a response without a fault.
+const maxLatency = 200 * time.Millisecond
+
 // pass delays or fails a request or a response. It ignores the context, as a
 // paused process and a packet on its way do.
 func (s *site) pass() error {
-	time.Sleep(s.world.jitter.duration(200 * time.Millisecond))
+	time.Sleep(s.world.jitter.duration(maxLatency))
 	s.world.mu.Lock()
 	pause := time.Until(s.pausedUntil)
 	isCut := time.Now().Before(s.cutUntil)
@@ -368,15 +371,16 @@ func (s *site) Put(ctx context.Context, key string, r io.Reader, size int64) err
 	return s.pass()
 }
 
-// wasOvertaken reports whether a write of the site was slow, and has replaced
-// a lease that another cluster is renewing.
+// wasOvertaken reports whether a write of the site was too slow for Fischer's
+// wait, and has replaced a lease that another cluster is renewing.
 func (s *site) wasOvertaken(delay time.Duration) bool {
 	w := s.world
 	w.mu.Lock()
 	defer w.mu.Unlock()
 
 	now := time.Now()
-	wasSlow := delay > 0 || overlaps(s.outages, now.Add(-settleTime), now)
+	sinceRead := delay + 2*maxLatency // the response of the read, and the request of the write
+	wasSlow := sinceRead >= settleTime || overlaps(s.outages, now.Add(-settleTime), now)
 	return wasSlow && w.renewal.owner != s && now.Sub(w.renewal.time) < deleteTime
 }
 
