@@ -34,8 +34,9 @@ import (
 )
 
 // testTimeout limits each operation. It is long, so that the tests do not
-// depend on the speed of the machine.
-const testTimeout = time.Minute
+// depend on the speed of the machine. With the race detector, Pebble records a
+// stack for each read of a table, and a restart can take more than a minute.
+const testTimeout = 3 * time.Minute
 
 // volume is a file system on a loop device.
 type volume struct{ dir string }

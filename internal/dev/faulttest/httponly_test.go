@@ -215,7 +215,7 @@ func (s *shops) await(i int, path string, isDone func(body string) bool) string 
 		body, err := s.call(s.t.Context(), i, http.MethodGet, path)
 		if err == nil && isDone(body) {
 			return body
-		} else if time.Since(start) > time.Minute {
+		} else if time.Since(start) > testTimeout {
 			s.t.Fatalf("shop %d: %s: %q, %v", i, path, body, err)
 		}
 	}
@@ -227,7 +227,7 @@ func (s *shops) call(ctx context.Context, i int, method, path string) (string, e
 		return "", err
 	}
 	req.Close = true
-	resp, err := (&http.Client{Timeout: time.Minute}).Do(req)
+	resp, err := (&http.Client{Timeout: testTimeout}).Do(req)
 	if err != nil {
 		return "", err
 	}

@@ -95,7 +95,7 @@ type process struct {
 	ready  chan struct{} // closed when the node is ready
 	full   chan string   // receives the finding of a node that waits for space
 	failed chan string   // receives the error of a failed node
-	output bytes.Buffer  // standard error
+	output bytes.Buffer  // standard error; read it only after the process has ended
 }
 
 func startProcess(t *testing.T, id, dir string, l *os.File, addrs []string) *process {
@@ -187,6 +187,7 @@ func TestSmallDisks(t *testing.T) {
 			case err := <-n.failed:
 				t.Fatalf("node %d: %s", i+1, err)
 			case <-ctx.Done():
+				n.stop(t)
 				t.Fatalf("node %d is not ready: %s", i+1, n.output.String())
 			}
 		}
