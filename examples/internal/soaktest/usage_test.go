@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 
 	"example.com/chat/examples/internal/chart"
@@ -120,8 +121,7 @@ func (s *soak) usageAsLeader(ctx context.Context) (usage, error) {
 // descriptors that it had before the first user came. The total of goroutines
 // varies by about 20, so it compares their number for each stack.
 func (s *soak) checkRest(before usage) {
-	// The node opens some connections on demand.
-	const furtherGoroutines, furtherDescriptors = 4, 14
+	const furtherDescriptors = 14 // the node opens some connections on demand
 
 	s.until("the first node is at rest", func(ctx context.Context) error {
 		after, err := s.usageAsLeader(ctx)
@@ -133,7 +133,7 @@ func (s *soak) checkRest(before usage) {
 
 		var leaks []error
 		for stack, count := range after.Stacks {
-			if further := count - before.Stacks[stack]; further > furtherGoroutines {
+			if further := count - before.Stacks[stack]; further > furtherGoroutines(stack) {
 				leaks = append(leaks, fmt.Errorf("%d further goroutines are in:%s", further, stack))
 			}
 		}
@@ -142,4 +142,18 @@ func (s *soak) checkRest(before usage) {
 		}
 		return errors.Join(leaks...)
 	})
+}
+
+// furtherGoroutines returns how many goroutines with one stack a node may gain.
+//
+// It may gain four connections that it opens on demand: for gossip streams and
+// for snapshots, to both other nodes. Its pool also keeps the idle connection
+// to a replaced node until it opens the next one. Each grpc.ClientConn has
+// three serializers, even while it is idle.
+func furtherGoroutines(stack string) int {
+	const onDemand, toReplacedNode = 4, 1
+	if strings.Contains(stack, "grpcsync.(*CallbackSerializer).run") {
+		return 3 * (onDemand + toReplacedNode)
+	}
+	return onDemand
 }
