@@ -112,7 +112,7 @@ func TestLease_FirstLeader(t *testing.T) {
 }
 
 // TestLease_Copies: a copy that has once run beside the owner never takes the
-// bucket, not even after the owner has shut down.
+// owner's lease, not even after the owner has shut down.
 func TestLease_Copies(t *testing.T) {
 	for _, id := range []string{"a", nodeinfo.NewRecoveredID("a"), nodeinfo.NewRestoredID("a")} {
 		withOwner(t, func(t *testing.T, host *buckettest.Memory, a *fakeCluster) {

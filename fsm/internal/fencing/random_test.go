@@ -74,22 +74,28 @@ type world struct {
 // renewal is a write of the lease that has arrived in time, and what has
 // happened to the lease since. The next renewal repairs all of that.
 type renewal struct {
-	owner *site
-	time  time.Time
-	lease Lease
+	owner       *site
+	time        time.Time
+	lease       Lease
+	generatedAt time.Time // the first renewal with this generation
 
-	wasOverwritten  bool // by a delayed write
-	hadUnknownWrite bool // the owner cannot recognize one of the delayed writes
-	wasDeletedNew   bool // before the owner had a base
+	overwrittenBy   *site // with the last delayed write, or nil
+	hadUnknownWrite bool  // the owner cannot recognize one of the delayed writes
+	wasDeletedNew   bool  // before the owner had a base
 }
 
 // recognizes reports whether the owner can tell that a lease is a delayed
-// write: it has the owner's places, or comes from the owner's predecessor.
+// write: it has the owner's places, comes from the owner's predecessor, or was
+// granted to a rival.
 func (r renewal) recognizes(l Lease) bool {
 	predecessor := r.lease.TakenFrom
 	isRival := l.TakenFrom == predecessor
 	hadGeneration := l.OldGeneration != nil && *l.OldGeneration == predecessor
-	return maps.Equal(l.Servers, r.lease.Servers) || l.Generation == predecessor || (hadGeneration && !isRival)
+
+	isOwn := maps.Equal(l.Servers, r.lease.Servers)
+	isFromPredecessor := l.Generation == predecessor || (hadGeneration && !isRival)
+	isGrantedToRival := l.isGranted() && l.Cluster != r.lease.Cluster && isRival
+	return isOwn || isFromPredecessor || isGrantedToRival
 }
 
 // period is the time of a fault.
@@ -108,10 +114,12 @@ type site struct {
 
 	pausedUntil, cutUntil time.Time
 	delay                 time.Duration // of the next write of the lease
+	lastResponse          period        // to a read; the slowest, if several arrive together
 
-	faults     []period // of all kinds, with their aftermath
-	leaderless []period // because of a stop or an election
-	outages    []period // because of a pause or a lost bucket
+	faults    []period // of all kinds, with their aftermath
+	stops     []period // of all nodes
+	elections []period // without a leader
+	outages   []period // because of a pause or a lost bucket
 }
 
 // change is a Put or Delete that a Bucket has allowed.
@@ -190,7 +198,7 @@ func (w *world) run(isDrill bool) {
 	time.Sleep(10 * LeaseTime)
 
 	l := must.Get(ReadLease(w.ctx, w.host))
-	if !w.isUsed() && w.mayNeedOperator() {
+	if !w.isUsed() && w.mayNeedOperator(l) {
 		w.logf("an operator takes the bucket")
 		w.t.Log("the schedule has reached a limit, and needs an operator")
 		must.Do(Seize(w.ctx, w.host, cmp.Or(l.Cluster, first.cluster.id())))
@@ -267,8 +275,8 @@ func (w *world) disturb(s *site) {
 			s.outages = append(s.outages, during)
 		})
 	}
-	restartLater := func() {
-		set(func() { s.leaderless = append(s.leaderless, period{during.from, time.Now().Add(d)}) })
+	restartLater := func(periods *[]period) {
+		set(func() { *periods = append(*periods, period{during.from, time.Now().Add(d)}) })
 		leader := w.plan.intN(3)
 		w.goroutines.Go(func() {
 			time.Sleep(d)
@@ -283,20 +291,20 @@ func (w *world) disturb(s *site) {
 	}{
 		{"crashes", func() {
 			c.kill()
-			restartLater()
+			restartLater(&s.stops)
 		}},
 		{"loses power", func() {
 			c.kill()
 			c.reboot()
-			restartLater()
+			restartLater(&s.stops)
 		}},
 		{"shuts down", func() {
 			c.stop()
-			restartLater()
+			restartLater(&s.stops)
 		}},
 		{"has no leader", func() {
 			c.elect(-1)
-			restartLater()
+			restartLater(&s.elections)
 		}},
 		{"is paused", func() { beginOutage(&s.pausedUntil) }},
 		{"loses the bucket", func() { beginOutage(&s.cutUntil) }},
@@ -309,13 +317,10 @@ func (w *world) disturb(s *site) {
 	fault.begin()
 }
 
-// maxLatency is the longest time of a request or a response without a fault.
-const maxLatency = 200 * time.Millisecond
-
 // pass delays or fails a request or a response. It ignores the context, as a
 // paused process and a packet on its way do.
 func (s *site) pass() error {
-	time.Sleep(s.world.jitter.duration(maxLatency))
+	time.Sleep(s.world.jitter.duration(200 * time.Millisecond))
 	s.world.mu.Lock()
 	pause := time.Until(s.pausedUntil)
 	isCut := time.Now().Before(s.cutUntil)
@@ -347,14 +352,30 @@ func (s *site) Open(ctx context.Context, key string) (io.ReadSeekCloser, error) 
 		return nil, err
 	}
 	r, err := s.Memory.Open(ctx, key)
+	readAt := time.Now()
 	if err := s.pass(); err != nil {
 		return nil, err
+	}
+
+	s.world.mu.Lock()
+	defer s.world.mu.Unlock()
+	if now := time.Now(); now.After(s.lastResponse.to) || readAt.Before(s.lastResponse.from) {
+		s.lastResponse = period{readAt, now}
 	}
 	return r, err
 }
 
+// readTime returns when the bucket has served the read on which a write that
+// begins now relies.
+func (s *site) readTime() time.Time {
+	s.world.mu.Lock()
+	defer s.world.mu.Unlock()
+	return s.lastResponse.from
+}
+
 func (s *site) Put(ctx context.Context, key string, r io.Reader, size int64) error {
 	delay := s.record("put", key)
+	readAt := s.readTime()
 	generationBefore, _ := s.cluster.generation()
 	data, err := io.ReadAll(r)
 	time.Sleep(delay)
@@ -366,22 +387,20 @@ func (s *site) Put(ctx context.Context, key string, r io.Reader, size int64) err
 	must.Do(s.Memory.Put(context.Background(), key, strings.NewReader(string(data)), size))
 	if key == leaseKey {
 		generation, _ := s.cluster.generation()
-		s.noteLease(ctx.Err() != nil || generation != generationBefore || s.wasOvertaken(delay))
+		s.noteLease(ctx.Err() != nil || generation != generationBefore || s.wasOvertaken(readAt))
 	}
 	return s.pass()
 }
 
 // wasOvertaken reports whether a write of the site was too slow for Fischer's
 // wait, and has replaced a lease that another cluster is renewing.
-func (s *site) wasOvertaken(delay time.Duration) bool {
+func (s *site) wasOvertaken(readAt time.Time) bool {
 	w := s.world
 	w.mu.Lock()
 	defer w.mu.Unlock()
 
-	now := time.Now()
-	sinceRead := delay + 2*maxLatency // the response of the read, and the request of the write
-	wasSlow := sinceRead >= settleTime || overlaps(s.outages, now.Add(-settleTime), now)
-	return wasSlow && w.renewal.owner != s && now.Sub(w.renewal.time) < deleteTime
+	wasSlow := time.Since(readAt) >= settleTime
+	return wasSlow && w.renewal.owner != s && time.Since(w.renewal.time) < deleteTime
 }
 
 // noteLease records that a lease of the site has arrived in the bucket. The
@@ -396,11 +415,16 @@ func (s *site) noteLease(isDelayed bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if isDelayed {
-		w.renewal.wasOverwritten = true
+		w.renewal.overwrittenBy = s
 		w.renewal.hadUnknownWrite = w.renewal.hadUnknownWrite || !w.renewal.recognizes(l)
-	} else {
-		w.renewal = renewal{owner: s, time: time.Now(), lease: l}
+		return
 	}
+
+	generatedAt := w.renewal.generatedAt
+	if l.Generation != w.renewal.lease.Generation {
+		generatedAt = time.Now()
+	}
+	w.renewal = renewal{owner: s, time: time.Now(), lease: l, generatedAt: generatedAt}
 }
 
 func (s *site) Delete(_ context.Context, key string) error {
@@ -416,17 +440,29 @@ func (w *world) isUsed() bool {
 
 // mayNeedOperator reports whether one of the three cases applies in which
 // DESIGN.md allows that no cluster continues. Only faults that follow the very
-// last renewal count.
-func (w *world) mayNeedOperator() bool {
+// last renewal count. l is the lease in the bucket.
+func (w *world) mayNeedOperator(l Lease) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 
 	r := w.renewal
 	end := r.time.Add(LeaseTime)
-	lostLeader := overlaps(r.owner.leaderless, r.time, end)
-	missedLastRetry := overlaps(r.owner.outages, end.Add(-2*retryInterval), end)
-	missedRepair := r.wasOverwritten && (lostLeader || missedLastRetry)
-	return missedRepair || r.hadUnknownWrite || r.wasDeletedNew
+	lastRetry := end.Add(-2 * retryInterval)
+
+	hasRestarted := overlaps(r.owner.stops, r.time, end)
+	electedEarly := r.time.Sub(r.generatedAt) < RenewInterval && overlaps(r.owner.elections, r.time, end)
+	missedLastRetry := overlaps(r.owner.outages, lastRetry, end) || overlaps(r.owner.elections, lastRetry, end)
+	missedRepair := r.overwrittenBy != nil && (hasRestarted || electedEarly || missedLastRetry)
+
+	gaveWayInVain := r.hadUnknownWrite && !r.overwrittenBy.canContinue(l)
+	return missedRepair || gaveWayInVain || r.wasDeletedNew
+}
+
+// canContinue reports whether the lease still exists, and has the generation of
+// the site.
+func (s *site) canContinue(l Lease) bool {
+	generation, _ := s.cluster.generation()
+	return l.exists() && observation{generation: generation, lease: l}.matchesGeneration()
 }
 
 func (w *world) deleteLease() {
