@@ -82,7 +82,7 @@ func (c *toolCluster) want(text string, args ...string) {
 		if (err == nil && text == "") || (text != "" && strings.Contains(out, text)) {
 			return
 		}
-		if time.Since(start) > time.Minute {
+		if time.Since(start) > waitTimeout {
 			c.t.Fatalf("%q: %v, want %q in\n%s", args, err, text, out)
 		}
 	}

@@ -24,10 +24,6 @@ import (
 	"example.com/chat/internal/dev/heavy"
 )
 
-// demoTimeout limits each wait. With the race detector on a busy machine, the
-// start alone can take a minute.
-const demoTimeout = 3 * time.Minute
-
 // demoProcess is the demo in a process of its own.
 type demoProcess struct {
 	t      *testing.T
@@ -89,7 +85,7 @@ func (p *demoProcess) enter(lines string, patterns ...string) {
 
 func (p *demoProcess) waitUntil(condition string, isMet func() bool) {
 	p.t.Helper()
-	for deadline := time.Now().Add(demoTimeout); !isMet(); time.Sleep(5 * time.Millisecond) {
+	for deadline := time.Now().Add(waitTimeout); !isMet(); time.Sleep(5 * time.Millisecond) {
 		if time.Now().After(deadline) {
 			p.t.Fatalf("waited for %s; the output is\n%s", condition, p.output())
 		}
@@ -101,7 +97,7 @@ func (p *demoProcess) checkExit() {
 	p.t.Helper()
 	select {
 	case <-p.exited:
-	case <-time.After(demoTimeout):
+	case <-time.After(waitTimeout):
 		p.t.Fatal("the program does not exit")
 	}
 	if left, err := os.ReadDir(p.tmp); p.cmd.ProcessState.ExitCode() != 0 || err != nil || len(left) > 0 {

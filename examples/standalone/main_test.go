@@ -32,6 +32,10 @@ import (
 	"example.com/chat/internal/dev/heavy"
 )
 
+// waitTimeout ends a wait for a process that hangs. With the race detector on a
+// busy machine, the start of a cluster can take more than a minute.
+const waitTimeout = 3 * time.Minute
+
 // asProgram is an environment variable that makes the test binary run the
 // program instead of the tests.
 const asProgram = "CHAT_TEST_AS_PROGRAM"
@@ -96,7 +100,7 @@ func TestRunDemo_ParentKilled(t *testing.T) {
 
 	assert.NoError(t, cmd.Process.Kill())
 	_ = cmd.Wait() // it was killed
-	for deadline := time.Now().Add(time.Minute); ; time.Sleep(20 * time.Millisecond) {
+	for deadline := time.Now().Add(waitTimeout); ; time.Sleep(20 * time.Millisecond) {
 		alive := 0
 		for _, pid := range pids {
 			if p, err := os.FindProcess(pid); err == nil && p.Signal(syscall.Signal(0)) == nil && !isZombie(pid) {
@@ -260,7 +264,7 @@ func TestRunNode_Listen(t *testing.T) {
 		"--id", "a", "--host", "203.0.113.1", "--port", "443", "--listen", local, "--data-dir", filepath.Join(t.TempDir(), "a"))
 	select {
 	case <-ready:
-	case <-time.After(time.Minute):
+	case <-time.After(waitTimeout):
 		t.Fatal("the node is not ready")
 	}
 

@@ -106,7 +106,7 @@ func (c *podCluster) waitForProbe(probe string, pod, status int, text string) {
 	c.t.Helper()
 	url := fmt.Sprintf("http://localhost:%d%s", c.ports[pod], c.probes[probe])
 	last := ""
-	for start := time.Now(); time.Since(start) < time.Minute; time.Sleep(20 * time.Millisecond) {
+	for start := time.Now(); time.Since(start) < waitTimeout; time.Sleep(20 * time.Millisecond) {
 		response, err := http.Get(url)
 		if err != nil {
 			last = err.Error()
