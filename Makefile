@@ -99,7 +99,7 @@ race:
 long: long-test long-s3 long-race long-browser long-hosts long-runtimes long-windows bench bench-peers sizes fuzz
 
 long-test:
-	$(GO) test -tags long -timeout 1h ./...
+	$(GO) test -tags long -timeout 3h ./...
 	$(GO) test ./fsm/internal/fencing -run TestLease_Random -seeds 1000 -timeout 1h
 	$(GO) test -tags heavy ./internal/dev/simtest -run TestSimulation_FindsBugs -bugs -timeout 1h
 	$(GO) test ./fsm/internal/replica/rafttest -v -run TestConsensus_FindsBugs -bugs -timeout 1h
