@@ -77,9 +77,21 @@ func simulate(t *testing.T, seed uint64) (h history) {
 
 	synctest.Test(t, func(*testing.T) {
 		s := newSchedule(seed)
+		defer s.explainPanic(seed)
 		s.disturb()
 		s.awaitRecovery()
 		h = s.shutDown()
 	})
 	return h
+}
+
+// explainPanic adds the seed and the first violation to a panic of the schedule.
+// raft.NewRaft panics if a node restarts with a hole in its log.
+func (s *schedule) explainPanic(seed uint64) {
+	if p := recover(); p != nil {
+		s.locked(func() {
+			s.violate("No Panic", "%v", p)
+			panic(fmt.Sprintf("seed %d violates %s", seed, s.violation))
+		})
+	}
 }
