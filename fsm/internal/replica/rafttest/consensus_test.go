@@ -10,6 +10,7 @@
 package rafttest
 
 import (
+	"errors"
 	"flag"
 	"fmt"
 	"os"
@@ -18,6 +19,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
+
+	"github.com/hashicorp/raft"
 
 	"example.com/chat/internal/dev/heavy"
 )
@@ -85,13 +88,20 @@ func simulate(t *testing.T, seed uint64) (h history) {
 	return h
 }
 
-// explainPanic adds the seed and the first violation to a panic of the schedule.
-// raft.NewRaft panics if a node restarts with a hole in its log.
+// explainPanic adds the seed and the first violation to the panic of a node that
+// restarts with a hole in its log. Any other panic may be a fault of this test,
+// and must not count as a found bug.
 func (s *schedule) explainPanic(seed uint64) {
-	if p := recover(); p != nil {
+	p := recover()
+	if p == nil {
+		return
+	}
+
+	if err, _ := p.(error); errors.Is(err, raft.ErrLogNotFound) {
 		s.locked(func() {
-			s.violate("No Panic", "%v", p)
-			panic(fmt.Sprintf("seed %d violates %s", seed, s.violation))
+			s.violate("No Panic", "%v", err)
+			p = fmt.Sprintf("seed %d violates %s", seed, s.violation)
 		})
 	}
+	panic(p)
 }
