@@ -16,7 +16,7 @@ import (
 // addCorruption adds err to r.Corruption and returns nil if err means that data
 // is corrupt or missing. It returns any other error, because a recovery must
 // not give up data that is only locked, forbidden, or in a newer format.
-func (r *Recovery) addCorruption(err error) error {
+func (r recoverer) addCorruption(err error) error {
 	for _, corruption := range []error{ErrCorrupt, fs.ErrNotExist, io.EOF, io.ErrUnexpectedEOF, raft.ErrLogNotFound} {
 		if errors.Is(err, corruption) {
 			r.Corruption = append(r.Corruption, err.Error())
@@ -27,7 +27,7 @@ func (r *Recovery) addCorruption(err error) error {
 }
 
 // openDir opens a data directory, even if its log is corrupt.
-func (r *Recovery) openDir(dir string) (*datadir.Dir, error) {
+func (r recoverer) openDir(dir string) (*datadir.Dir, error) {
 	d, err := datadir.OpenExisting(dir)
 	if err == nil {
 		return d, nil
@@ -44,7 +44,7 @@ func (r *Recovery) openDir(dir string) (*datadir.Dir, error) {
 
 // limitLog restricts the log of d to the readable entries that follow the state
 // without a gap. It changes no file.
-func (r *Recovery) limitLog(d *datadir.Dir, checked store.CheckResult) error {
+func (r recoverer) limitLog(d *datadir.Dir, checked store.CheckResult) error {
 	first, firstErr := d.Log().FirstIndex()
 	last, lastErr := d.Log().LastIndex()
 	snapshotErr := checkLogStart(first, checked.Snapshot)

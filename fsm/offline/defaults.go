@@ -31,7 +31,7 @@ func (o RestoreOptions) WithDefaults() RestoreOptions {
 // readAddress returns the newest address that the cluster has stored for the
 // stopped node in dir. It returns "" if no address can be read.
 func readAddress(dir string) string {
-	var r Recovery
+	r := recoverer{new(Recovery)}
 	d, err := r.openDir(dir)
 	if err != nil {
 		return ""

@@ -103,19 +103,20 @@ func Recover(ctx context.Context, dir string, lost ...string) (r Recovery, err e
 	if dir, err = datadir.ResolvePath(dir); err != nil {
 		return r, err
 	}
-	d, err := r.openDir(dir)
+	steps := recoverer{&r}
+	d, err := steps.openDir(dir)
 	if err != nil {
 		return r, err
 	}
 
 	newDir := ""
-	unreadable, err := r.plan(d)
+	unreadable, err := steps.plan(d)
 	if err == nil {
-		err = r.checkServers(ctx, lost)
+		err = steps.checkServers(ctx, lost)
 	}
 	if err == nil {
 		r.NewClusterID = nodeinfo.NewRecoveredID(r.OldClusterID)
-		newDir, err = r.createDir(ctx, d, unreadable)
+		newDir, err = steps.createDir(ctx, d, unreadable)
 	}
 
 	if err = errors.Join(err, d.Close()); err == nil {
@@ -128,9 +129,14 @@ func Recover(ctx context.Context, dir string, lost ...string) (r Recovery, err e
 	return r, renameDir(newDir, dir)
 }
 
+// recoverer has the steps of [Recover], which fill in its result. As methods of
+// Recovery, they would make each package that uses that type compile Pebble's
+// generic types again (golang/go#56718).
+type recoverer struct{ *Recovery }
+
 // createDir creates the data directory of the new cluster beside d, and returns
 // its path. It does not copy the unreadable states and snapshots of d.
-func (r *Recovery) createDir(ctx context.Context, d *datadir.Dir, unreadable []string) (newDir string, err error) {
+func (r recoverer) createDir(ctx context.Context, d *datadir.Dir, unreadable []string) (newDir string, err error) {
 	c := newCluster{
 		id:     r.NewClusterID,
 		nodeID: r.NodeID,
@@ -150,7 +156,7 @@ func (r *Recovery) createDir(ctx context.Context, d *datadir.Dir, unreadable []s
 
 // plan checks the data in d, and fills in r. It returns the directories of the
 // states and snapshots that cannot be read.
-func (r *Recovery) plan(d *datadir.Dir) (unreadable []string, err error) {
+func (r recoverer) plan(d *datadir.Dir) (unreadable []string, err error) {
 	id := d.Identity()
 	r.NodeID = id.NodeID
 	r.OldClusterID = id.ClusterID
@@ -178,7 +184,7 @@ func (r *Recovery) plan(d *datadir.Dir) (unreadable []string, err error) {
 
 // setServers sets r.Address and r.Removed from the raft configuration of the
 // old cluster, in which the node has the server ID self.
-func (r *Recovery) setServers(c raft.Configuration, self string) {
+func (r recoverer) setServers(c raft.Configuration, self string) {
 	for _, s := range c.Servers {
 		if string(s.ID) == self {
 			r.Address = string(s.Address)
@@ -199,7 +205,7 @@ func (r *Recovery) setServers(c raft.Configuration, self string) {
 
 // checkRecoverable returns an error with the next step for the operator if a
 // recovery of d is impossible or unnecessary.
-func (r *Recovery) checkRecoverable(d *datadir.Dir, checked store.CheckResult) error {
+func (r recoverer) checkRecoverable(d *datadir.Dir, checked store.CheckResult) error {
 	others := strings.Join(r.lostIDs(), ", ")
 	voters := slices.ContainsFunc(r.Removed, func(s cluster.Server) bool { return s.Role == cluster.Voter })
 	empty := checked.Applied == 0 && checked.Snapshot == 0 && d.LastEntryTimeMS() == 0
@@ -222,7 +228,7 @@ func (r *Recovery) checkRecoverable(d *datadir.Dir, checked store.CheckResult) e
 }
 
 // setPosition sets the fields of r that say how new the data in d is.
-func (r *Recovery) setPosition(d *datadir.Dir, checked store.CheckResult) error {
+func (r recoverer) setPosition(d *datadir.Dir, checked store.CheckResult) error {
 	lastEntry, err := d.Log().LastIndex()
 	if err != nil {
 		return err
@@ -243,7 +249,7 @@ func (r *Recovery) setPosition(d *datadir.Dir, checked store.CheckResult) error 
 
 // newestConfiguration returns the newest readable raft configuration in the
 // log, in the snapshots, or else in node.json.
-func (r *Recovery) newestConfiguration(d *datadir.Dir, checked store.CheckResult) (c raft.Configuration, err error) {
+func (r recoverer) newestConfiguration(d *datadir.Dir, checked store.CheckResult) (c raft.Configuration, err error) {
 	first, _ := d.Log().FirstIndex() // limitLog handles the errors
 	last, _ := d.Log().LastIndex()
 	var unreadable error
@@ -263,7 +269,7 @@ func (r *Recovery) newestConfiguration(d *datadir.Dir, checked store.CheckResult
 	return d.SnapshotServers(), nil
 }
 
-func (r *Recovery) lostIDs() (ids []string) {
+func (r recoverer) lostIDs() (ids []string) {
 	for _, s := range r.Removed {
 		ids = append(ids, s.ID)
 	}
@@ -274,7 +280,7 @@ func (r *Recovery) lostIDs() (ids []string) {
 // an error if a server accepts the connection, or is missing from named.
 // Non-voters count, too, because they may have replaced a voter after the last
 // entry in the log of this node.
-func (r *Recovery) checkServers(ctx context.Context, named []string) error {
+func (r recoverer) checkServers(ctx context.Context, named []string) error {
 	results := make([]error, len(r.Removed))
 	var calls sync.WaitGroup
 	for i, s := range r.Removed {

@@ -118,7 +118,7 @@ func Restore(ctx context.Context, backup io.Reader, o RestoreOptions) (err error
 		return err
 	}
 
-	_, err = o.restore(ctx, dir, lease, true, func(f *store.FSM) error {
+	_, err = restoreCluster(ctx, o, dir, lease, true, func(f *store.FSM) error {
 		file := progressFunc(o.Progress).StateReader(ctx, backup, fileSize(backup))
 		content, err := o.keys().decryptFile(file)
 		if err == nil {
@@ -191,10 +191,10 @@ func (o RestoreOptions) awaitLease(ctx context.Context) (fencing.Lease, error) {
 	return lease, err
 }
 
-// restore creates a new cluster in dir, with the state that fill has loaded,
-// and returns its ID. ended is the result of awaitLease.
-func (o RestoreOptions) restore(
-	ctx context.Context, dir string, ended fencing.Lease, endSessions bool, fill func(*store.FSM) error,
+// restoreCluster creates a new cluster in dir, with the state that fill has
+// loaded, and returns its ID. ended is the result of awaitLease.
+func restoreCluster(
+	ctx context.Context, o RestoreOptions, dir string, ended fencing.Lease, endSessions bool, fill func(*store.FSM) error,
 ) (id string, err error) {
 	c := &newCluster{
 		nodeID:      o.NodeID,

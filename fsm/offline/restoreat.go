@@ -108,7 +108,7 @@ func RestoreAt(ctx context.Context, t time.Time, o RestoreOptions) (_ Restored, 
 	}
 
 	for {
-		r, err := o.restoreFrom(ctx, c, timeMS, dir, lease)
+		r, err := restoreFrom(ctx, o, c, timeMS, dir, lease)
 		if !errors.Is(err, restore.ErrUnusableBase) {
 			return r, err
 		}
@@ -118,8 +118,8 @@ func RestoreAt(ctx context.Context, t time.Time, o RestoreOptions) (_ Restored, 
 var errNoBucket = errors.New("the bucket is nil: want the bucket of the cluster")
 
 // restoreFrom makes one attempt, with the best base that is left.
-func (o RestoreOptions) restoreFrom(
-	ctx context.Context, c *restore.Catalog, timeMS int64, dir string, ended fencing.Lease,
+func restoreFrom(
+	ctx context.Context, o RestoreOptions, c *restore.Catalog, timeMS int64, dir string, ended fencing.Lease,
 ) (r Restored, err error) {
 	h, _, err := c.Find(ctx, timeMS) // before a directory exists
 	if err != nil {
@@ -128,7 +128,7 @@ func (o RestoreOptions) restoreFrom(
 
 	o.isComplete = timeMS == backup.Never && c.IsComplete(h)
 	endSessions := timeMS != backup.Never
-	r.NewClusterID, err = o.restore(ctx, dir, ended, endSessions, func(f *store.FSM) error {
+	r.NewClusterID, err = restoreCluster(ctx, o, dir, ended, endSessions, func(f *store.FSM) error {
 		loaded, err := c.Load(ctx, f, timeMS)
 		r = Restored(loaded)
 		return err

@@ -26,7 +26,7 @@ type Disk struct {
 	writeDelay atomic.Int64                 // see SetWriteDelay
 
 	mu     sync.Mutex // guards the fields below
-	files  *vfs.MemFS
+	files  vfs.FS     // a *vfs.MemFS, to which chat.Options must not lead; see chat.Node
 	locked bool
 }
 
@@ -39,7 +39,7 @@ func New() *Disk { return &Disk{log: raft.NewInmemStore(), files: vfs.NewCrashab
 func (d *Disk) Crash() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.files = d.files.CrashClone(vfs.CrashCloneCfg{})
+	d.files = d.files.(*vfs.MemFS).CrashClone(vfs.CrashCloneCfg{})
 }
 
 // SetWriteFault makes the next write of log entries call fault first, which may

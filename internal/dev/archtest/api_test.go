@@ -12,6 +12,8 @@ import (
 	"testing"
 
 	"github.com/alecthomas/assert/v2"
+
+	"example.com/chat/internal/dev/heavy"
 )
 
 // publicPackages are the packages that other modules use.
@@ -139,6 +141,7 @@ func loadPackages(t *testing.T, paths ...string) (pkgs []*types.Package) {
 // Package store is not public, and shows that the test finds private types in
 // functions, fields and methods.
 func TestPublicAPI_NoPrivateTypes(t *testing.T) {
+	heavy.Only(t)
 	fsm := module + "/fsm/internal/store"
 	for _, pkg := range loadPackages(t, append([]string{fsm}, publicPackages...)...) {
 		uses := strings.Join(privateTypes(pkg), "\n")
