@@ -3,10 +3,10 @@
 // Command bench measures chat beside NATS JetStream, PostgreSQL, etcd,
 // centrifuge and ejabberd, and prints a Markdown table for each profile.
 //
-//	go run ./examples/bench -h
-//	go run ./examples/bench send
-//	go run ./examples/bench -texts lines.txt -save /tmp/results all
-//	go run ./examples/bench -only chat -n 256 -cpuprofile /tmp/cpu send
+//	go -C examples/bench run . -h
+//	go -C examples/bench run . send
+//	go -C examples/bench run . -texts /tmp/lines.txt -save /tmp/results all
+//	go -C examples/bench run . -only chat -n 256 -cpuprofile /tmp/cpu send
 //
 // examples/docs/reference/benchmarks.md has the published figures with their
 // commands. examples/bench/DESIGN.md describes the parts, and how to add a
@@ -142,13 +142,14 @@ func parseArgs(args []string, helpOut io.Writer) (*comparison, error) {
 
 func printHelp(out io.Writer, set *flag.FlagSet) {
 	var b strings.Builder
-	b.WriteString(`Usage: go run ./examples/bench [flags] profile...
+	b.WriteString(`Usage: go -C examples/bench run . [flags] profile...
 
 bench starts clusters of chat and of other systems on this machine, gives them
 the same load one after the other, and prints a table with the ratios.
 The defaults of each profile reproduce the published figures, and the name "all"
 runs all profiles. With -save, a run replaces only the results that it measures,
 and a run without a profile only writes the tables and the charts again.
+Relative paths begin in examples/bench.
 
 Profiles:
 `)

@@ -15,7 +15,6 @@ import (
 	"github.com/alecthomas/assert/v2"
 
 	"example.com/chat/examples/bench/internal/harness"
-	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/dev/must"
 )
 
@@ -143,7 +142,6 @@ func TestParseArgs_Help(t *testing.T) {
 // TestComparison_Before builds the driver of chat, and compares this checkout
 // with itself. The tests of that driver run the other profiles.
 func TestComparison_Before(t *testing.T) {
-	heavy.OnlyLong(t)
 	dir := t.TempDir()
 	args := strings.Fields("follower-local -only chat -n 2 -reps 1 -warm 10ms -for 50ms -before ../.. -dir")
 	c, err := parseArgs(append(args, dir), io.Discard)

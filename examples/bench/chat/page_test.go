@@ -1,4 +1,4 @@
-//go:build unix && (heavy || long)
+//go:build unix
 
 package main
 

@@ -3,14 +3,20 @@
 package archtest
 
 import (
+	"errors"
 	"fmt"
 	"go/build"
+	"io/fs"
+	"os"
 	"os/exec"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/alecthomas/assert/v2"
+
+	"example.com/chat/internal/dev/checkout"
 )
 
 const module = "example.com/chat"
@@ -131,7 +137,9 @@ func findViolations(list string) (violations []string) {
 
 func goList(t *testing.T, args ...string) string {
 	t.Helper()
-	out, err := exec.Command("go", append([]string{"list"}, args...)...).Output()
+	list := exec.Command("go", append([]string{"list"}, args...)...)
+	list.Stderr = t.Output()
+	out, err := list.Output()
 	if err != nil {
 		t.Fatalf("go list: %v", err)
 	}
@@ -141,12 +149,7 @@ func goList(t *testing.T, args ...string) string {
 func TestImports(t *testing.T) {
 	list := goList(t, "-tags", "heavy",
 		"-f", `{{.ImportPath}}|{{.Name}}|{{join .Imports " "}}|{{join .Deps " "}}`, module+"/...")
-
-	// This example is a module of its own, for which go list would download the
-	// dependencies.
-	mcp, err := build.ImportDir("../../../examples/mcp", 0)
-	assert.NoError(t, err)
-	list += module + "/examples/mcp|main|" + strings.Join(mcp.Imports, " ") + "|\n"
+	list += listNestedModule(t, "examples/mcp") + listNestedModule(t, "examples/bench")
 
 	for _, v := range findViolations(list) {
 		t.Error(v)
@@ -157,6 +160,26 @@ func TestImports(t *testing.T) {
 			t.Errorf("%q is listed in forbiddenDependencies, but is no package", pkg)
 		}
 	}
+}
+
+// listNestedModule returns the lines of a module's packages for findViolations.
+// It reads their sources, because go list would download the dependencies.
+func listNestedModule(t *testing.T, root string) (list string) {
+	t.Helper()
+	err := fs.WalkDir(os.DirFS(checkout.Root), root, func(dir string, entry fs.DirEntry, err error) error {
+		if err != nil || !entry.IsDir() {
+			return err
+		}
+
+		pkg, err := build.ImportDir(filepath.Join(checkout.Root, dir), 0)
+		if _, isEmpty := errors.AsType[*build.NoGoError](err); isEmpty {
+			return nil
+		}
+		list += fmt.Sprintf("%s/%s|%s|%s|\n", module, dir, pkg.Name, strings.Join(pkg.Imports, " "))
+		return err
+	})
+	assert.NoError(t, err)
+	return list
 }
 
 // TestRootPackage_Files expects that the root package stays small. Further code
