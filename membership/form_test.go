@@ -13,6 +13,7 @@ import (
 	"github.com/alecthomas/assert/v2"
 	"go.uber.org/zap"
 
+	"example.com/chat/internal/dev/randomized"
 	"example.com/chat/internal/peer/nodeinfo"
 )
 
@@ -250,12 +251,12 @@ func (c *testCluster) runWithCrashes() {
 // nodes must agree on one cluster.
 func TestForm_Model(t *testing.T) {
 	formed := 0
-	for seed := range uint64(400) {
+	randomized.Run(t, randomized.Seeds{Count: 400}, func(t *testing.T, seed uint64) {
 		synctest.Test(t, func(t *testing.T) {
 			c := newTestCluster(3+2*int(seed%2), seed)
 			c.runWithCrashes()
 			if len(c.adopted) > 1 {
-				t.Fatalf("seed %d: clusters %v", seed, c.adopted)
+				t.Fatalf("clusters %v", c.adopted)
 			}
 			formed += len(c.adopted)
 
@@ -271,16 +272,16 @@ func TestForm_Model(t *testing.T) {
 				}
 			}
 			if c.commonCluster() == "" || len(c.adopted) != 1 {
-				t.Errorf("seed %d: without faults, the nodes do not agree: %v", seed, c.adopted)
+				t.Errorf("without faults, the nodes do not agree: %v", c.adopted)
 			}
 
 			for _, n := range c.nodes {
 				n.crash(false)
 			}
 		})
-	}
+	})
 
-	if formed < 100 {
+	if randomized.IsFixed() && formed < 100 {
 		t.Errorf("only %d of 400 runs formed a cluster under faults, too few to find errors", formed)
 	}
 }
@@ -289,7 +290,7 @@ func TestForm_Model(t *testing.T) {
 // formed. The node must not form another cluster, and must not start as a
 // bootstrap node, which could vote.
 func TestForm_Wiped(t *testing.T) {
-	for seed := range uint64(200) {
+	randomized.Run(t, randomized.Seeds{Count: 200}, func(t *testing.T, seed uint64) {
 		synctest.Test(t, func(t *testing.T) {
 			c := newTestCluster(3, seed)
 			c.runWithCrashes()
@@ -311,14 +312,14 @@ func TestForm_Wiped(t *testing.T) {
 				}
 			}
 			if len(c.adopted) != 1 || c.nodes[2].store.Cluster().ID != "" {
-				t.Errorf("seed %d: clusters %v; the erased node belongs to %q", seed, c.adopted, c.nodes[2].store.Cluster().ID)
+				t.Errorf("clusters %v; the erased node belongs to %q", c.adopted, c.nodes[2].store.Cluster().ID)
 			}
 
 			for _, n := range c.nodes {
 				n.crash(false)
 			}
 		})
-	}
+	})
 }
 
 // TestPromise checks that a node promises only higher attempts, and none once

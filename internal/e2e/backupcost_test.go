@@ -22,7 +22,7 @@ import (
 // quotes the result. 3,000 messages a day arrive at random, and each is marked
 // as read ten seconds later on average.
 func TestContinuousBackup_Cost(t *testing.T) {
-	heavy.OnlyLong(t)
+	heavy.OnlyFull(t)
 	const (
 		day      = 24 * time.Hour
 		span     = 2 * time.Hour

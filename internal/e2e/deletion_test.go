@@ -22,6 +22,7 @@ import (
 // is true for the follower soon after its return.
 func TestDeletion_Deadline(t *testing.T) {
 	heavy.Only(t)
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		fewHeartbeats := chattest.WithOptions(func(_ int, o *chat.Options) { o.Heartbeat = 2 * time.Second })
 		c := chattest.Start(t, 3, chattest.OnDisk(), fewHeartbeats)

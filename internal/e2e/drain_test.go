@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"math/rand/v2"
 	"net/http"
 	"slices"
 	"strings"
@@ -22,6 +21,7 @@ import (
 	"example.com/chat/internal/base/wait"
 	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/dev/must"
+	"example.com/chat/internal/dev/randomized"
 	"example.com/chat/internal/dev/simnet"
 	"example.com/chat/membership/cluster"
 	"example.com/chat/rpc/admin"
@@ -428,6 +428,7 @@ func TestDrain_RollingRestart(t *testing.T) {
 	heavy.OrRace(t)
 	core, logs := observer.New(zap.WarnLevel)
 	synctest.Test(t, func(t *testing.T) {
+		rng := randomized.Rand(t)
 		ctx := t.Context()
 		servers := grpcServers{}
 		c := chattest.New(t, 3, servers.option(), withSlowBot(3), withLogger(core))
@@ -442,7 +443,7 @@ func TestDrain_RollingRestart(t *testing.T) {
 			var requests sync.WaitGroup
 			requests.Go(func() {
 				shop := must.Get(n.Client(ctx, "shop"))
-				for wait.Sleep(running, rand.N(300*time.Millisecond)) {
+				for wait.Sleep(running, time.Duration(rng.Int64N(int64(300*time.Millisecond)))) {
 					expectWithin(t, 3*time.Second, func() {
 						expectError(t, errorOf(n.Admin().Post(ctx, orders, client.Draft{Text: "order"})), nil)
 						expectError(t, errorOf(shop.Send(ctx, orders, client.Draft{Text: "paid"})), nil)
@@ -465,10 +466,10 @@ func TestDrain_RollingRestart(t *testing.T) {
 		const restarts = 6
 		for range restarts {
 			ask(t, alice, help, "hello")
-			time.Sleep(rand.N(2 * time.Second))
+			time.Sleep(time.Duration(rng.Int64N(int64(2 * time.Second))))
 
-			n := append(slices.Clone(c.Nodes), c.Leader())[rand.N(4)]
-			way := rand.N(3)
+			n := append(slices.Clone(c.Nodes), c.Leader())[rng.IntN(4)]
+			way := rng.IntN(3)
 			t.Logf("%v: stopping %s in way %d\n%s", time.Now(), n.Name, way, c)
 			if way == 0 {
 				servers[n.Node].Stop()
@@ -476,7 +477,7 @@ func TestDrain_RollingRestart(t *testing.T) {
 			if way < 2 {
 				must.Do(n.Drain(ctx))
 				servers[n.Node].GracefulStop()
-				time.Sleep(rand.N(2 * time.Second))
+				time.Sleep(time.Duration(rng.Int64N(int64(2 * time.Second))))
 			}
 			stops[n]()
 			must.Do(n.Close())

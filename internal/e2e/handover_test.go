@@ -239,6 +239,7 @@ func TestHandover_Timeout(t *testing.T) {
 // the loop has ended.
 func TestHandover_RestartLoop(t *testing.T) {
 	heavy.Only(t)
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := chattest.New(t, 5)
 		n := c.Others(c.Leader())[0]
@@ -292,6 +293,7 @@ func TestHandover_NamesMissingVoters(t *testing.T) {
 // the cluster must survive the loss of each zone again.
 func TestZones(t *testing.T) {
 	heavy.Only(t)
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := chattest.New(t, 3, chattest.WithOptions(func(_ int, o *chat.Options) { o.Zone = "a" }))
 		criticalZones := func() []string { return must.Get(c.Leader().Admin().Status(t.Context())).CriticalZones() }

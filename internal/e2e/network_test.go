@@ -266,6 +266,7 @@ func TestVanishedReadReplicas(t *testing.T) {
 // 8 s, or within 15 s if all nodes share an address.
 func TestSingleFault(t *testing.T) {
 	heavy.OrRace(t)
+	t.Parallel()
 	resetPeers := func(c *chattest.Cluster, n *chattest.Node) {
 		for _, other := range c.Others(n) {
 			c.Reset(n.Name, other.Name)

@@ -24,6 +24,7 @@ import (
 	"example.com/chat/internal/dev/diskscan"
 	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/dev/must"
+	"example.com/chat/internal/dev/randomized"
 	"example.com/chat/membership/cluster"
 	"example.com/chat/rpc/chattest"
 	"example.com/chat/rpc/client"
@@ -549,12 +550,9 @@ func TestOneProcess_SinkGaps(t *testing.T) {
 // message, unless Close has reported the loss.
 func TestOneProcess_Random(t *testing.T) {
 	heavy.Only(t)
-	for range heavy.Choose(2, 50) {
-		seed := rand.Uint64()
-		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			withOneProcess(t, func(_ *testing.T, p *oneProcess) { deployRandomly(p, seed) }, chattest.OnDisk())
-		})
-	}
+	randomized.Run(t, randomized.Seeds{Count: heavy.Choose(2, 50)}, func(t *testing.T, seed uint64) {
+		withOneProcess(t, func(_ *testing.T, p *oneProcess) { deployRandomly(p, seed) }, chattest.OnDisk())
+	})
 }
 
 func deployRandomly(p *oneProcess, seed uint64) {

@@ -21,6 +21,7 @@ import (
 	"example.com/chat/internal/base/wait"
 	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/dev/must"
+	"example.com/chat/internal/dev/randomized"
 	"example.com/chat/rpc/chattest"
 	"example.com/chat/rpc/client"
 )
@@ -344,12 +345,10 @@ func TestRestoreOption_NeverEmpty(t *testing.T) {
 // end.
 func TestRestoreOption_Random(t *testing.T) {
 	heavy.Only(t)
-	for range heavy.Choose(2, 100) {
-		seed := rand.Uint64()
-		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) { raceRestores(t, seed) })
-		})
-	}
+	t.Parallel()
+	randomized.Run(t, randomized.Seeds{Count: heavy.Choose(2, 100)}, func(t *testing.T, seed uint64) {
+		synctest.Test(t, func(t *testing.T) { raceRestores(t, seed) })
+	})
 }
 
 func raceRestores(t *testing.T, seed uint64) {

@@ -346,6 +346,7 @@ func TestSeed_TooManyAddresses(t *testing.T) {
 // other. No node may report a mistake meanwhile.
 func TestSeed_LateRecords(t *testing.T) {
 	heavy.Only(t)
+	t.Parallel()
 	runFleet(t, func(t *testing.T, f *fleet) {
 		// Nodes 4 and 5 only join, and are the first ones in the name.
 		f.change = func(o *chat.Options) { o.BootstrapExpect = 0 }
@@ -387,6 +388,7 @@ func TestSeed_NameNeverResolves(t *testing.T) {
 // name of all nodes.
 func TestSeed_LoadBalancer(t *testing.T) {
 	heavy.Only(t)
+	t.Parallel()
 	runFleet(t, func(t *testing.T, f *fleet) {
 		f.setBalancer(fleetIPs(1, 3)...)
 		nodes := f.start(1, 3)

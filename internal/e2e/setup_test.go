@@ -74,6 +74,7 @@ func startSetup(
 // TestSetup makes one mistake in each case, and expects that a log says within
 // 15 seconds what to change. With -v, it prints the logs.
 func TestSetup(t *testing.T) {
+	t.Parallel()
 	ca := newAuthority(t)
 	withTLS := grpc.Creds(credentials.NewTLS(&tls.Config{Certificates: []tls.Certificate{ca.nodeCertificate("x")}}))
 	intercept := func(code codes.Code) func(*setup) {

@@ -94,6 +94,7 @@ func TestSplitBrain_BootstrapNodesWiped(t *testing.T) {
 // backup was restored. It expects that only the new cluster serves clients.
 func TestSplitBrain_OldNodesReturn(t *testing.T) {
 	heavy.Only(t)
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		dir := filepath.Join(t.TempDir(), "restored")
 		c, backup := newBackup(t, 1)

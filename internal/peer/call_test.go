@@ -23,6 +23,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/dev/randomized"
 	"example.com/chat/internal/dev/simnet"
 	"example.com/chat/internal/peer/nodeinfo"
 	"example.com/chat/internal/peer/peerpb"
@@ -233,6 +234,7 @@ func (w writerFunc) Write(p []byte) (int, error) { return w(p) }
 // A backup lasts longer than its network connections.
 func TestCalls_BackupResumes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
+		rng := randomized.Rand(t)
 		data := make([]byte, 2<<20)
 		_, _ = rand.NewChaCha8([32]byte{}).Read(data) // never fails
 		n, a, _ := newCallPair(t, fakeReplica{backup: func(_ context.Context, w io.Writer) error {
@@ -246,7 +248,7 @@ func TestCalls_BackupResumes(t *testing.T) {
 		resetter.Go(func() {
 			time.Sleep(time.Second)
 			for t.Context().Err() == nil {
-				time.Sleep(rand.N(9 * time.Second))
+				time.Sleep(time.Duration(rng.Int64N(int64(9 * time.Second))))
 				n.Reset("a", "b")
 			}
 		})

@@ -2,13 +2,13 @@ package state
 
 import (
 	"fmt"
-	"math/rand/v2"
 	"slices"
 	"testing"
 
 	"github.com/alecthomas/assert/v2"
 
 	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/dev/randomized"
 )
 
 // TestTrimRoom_Mentions: a command removes fewer messages if they are in many
@@ -94,7 +94,7 @@ func TestTrimRoom_SameBatch(t *testing.T) {
 // TestFindChange: a command with many writes reads the last value of each
 // record.
 func TestFindChange(t *testing.T) {
-	rnd := rand.New(rand.NewPCG(1, 2))
+	rnd := randomized.Rand(t)
 	last := map[string]string{}
 	r := reader{}
 	for range 10 * maxUnindexed {

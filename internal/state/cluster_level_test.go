@@ -16,6 +16,7 @@ import (
 	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/internal/dev/golden"
 	"example.com/chat/internal/dev/must"
+	"example.com/chat/internal/dev/randomized"
 	"example.com/chat/internal/state/fsmpb"
 	"example.com/chat/internal/state/statetest"
 )
@@ -171,7 +172,7 @@ func TestRequiredLevel(t *testing.T) {
 // TestDryRun: for random commands, a dry run has the error that the command
 // then has in the log, and leaves no trace in the state.
 func TestDryRun(t *testing.T) {
-	for seed := range uint64(3) {
+	randomized.Run(t, randomized.Seeds{Count: 3}, func(t *testing.T, seed uint64) {
 		h := newHarness(t)
 		g := statetest.NewGenerator(seed)
 		for range 400 {
@@ -183,7 +184,7 @@ func TestDryRun(t *testing.T) {
 				results := h.applyEntry(c)
 				g.Learn([]*Command{c}, results)
 				if want := Err(results[0]); fmt.Sprint(got) != fmt.Sprint(want) {
-					t.Fatalf("seed %d, %v: got %v, want %v", seed, c.Kind, got, want)
+					t.Fatalf("%v: got %v, want %v", c.Kind, got, want)
 				}
 			}
 		}
@@ -191,9 +192,9 @@ func TestDryRun(t *testing.T) {
 		withoutDryRuns := newHarness(t)
 		withoutDryRuns.applyBatch(withoutDryRuns.missingEntries(h, len(h.log)))
 		if !bytes.Equal(dumpRecords(t, h.db), dumpRecords(t, withoutDryRuns.db)) {
-			t.Errorf("seed %d: the dry runs have changed the state", seed)
+			t.Error("the dry runs have changed the state")
 		}
-	}
+	})
 }
 
 // TestUnknownFields_Nested: a field that only a newer version knows is found in

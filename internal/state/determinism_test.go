@@ -6,6 +6,7 @@ import (
 
 	"github.com/alecthomas/assert/v2"
 
+	"example.com/chat/internal/dev/randomized"
 	"example.com/chat/internal/state/fsmpb"
 	"example.com/chat/internal/state/statetest"
 )
@@ -33,57 +34,58 @@ func TestDeterminism(t *testing.T) {
 	})
 
 	succeeded := map[fsmpb.Kind]int{}
-	for seed := range uint64(12) {
-		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
-			want := newHarness(t)
-			got := newHarness(t)
-			g := statetest.NewGenerator(seed)
-			for range 800 {
-				cs := want.randomCommands(g)
-				if len(cs) > 0 && g.IntN(12) == 0 {
-					c := cs[0]
-					cs[0] = &Command{Kind: testKind, Account: c.Account, Session: c.Session, Payload: []byte{8, 1}}
-				}
-
-				results := want.applyEntry(cs...)
-				g.Learn(cs, results)
-				for i, r := range results {
-					if Err(r) == nil {
-						succeeded[cs[i].Kind]++
-					}
-				}
+	randomized.Run(t, randomized.Seeds{Count: 12}, func(t *testing.T, seed uint64) {
+		want := newHarness(t)
+		got := newHarness(t)
+		g := statetest.NewGenerator(seed)
+		for range 800 {
+			cs := want.randomCommands(g)
+			if len(cs) > 0 && g.IntN(12) == 0 {
+				c := cs[0]
+				cs[0] = &Command{Kind: testKind, Account: c.Account, Session: c.Session, Payload: []byte{8, 1}}
 			}
 
-			for len(got.log) < len(want.log) {
-				entries := got.missingEntries(want, 1+g.IntN(1+g.IntN(60)))
-				if g.IntN(4) == 0 { // a batch without a commit, as before a crash
-					b := got.state.NewBatch()
-					for _, e := range entries[:g.IntN(len(entries)+1)] {
-						if _, err := b.Apply(e.index, 1, e.data); err != nil {
-							t.Fatal(err)
-						}
-					}
-					assert.NoError(t, b.Close())
+			results := want.applyEntry(cs...)
+			g.Learn(cs, results)
+			for i, r := range results {
+				if Err(r) == nil {
+					succeeded[cs[i].Kind]++
 				}
+			}
+		}
 
-				if g.IntN(8) == 0 { // a restart
-					var err error
-					if got.state, err = Open(got.db, CurrentLevel); err != nil {
+		for len(got.log) < len(want.log) {
+			entries := got.missingEntries(want, 1+g.IntN(1+g.IntN(60)))
+			if g.IntN(4) == 0 { // a batch without a commit, as before a crash
+				b := got.state.NewBatch()
+				for _, e := range entries[:g.IntN(len(entries)+1)] {
+					if _, err := b.Apply(e.index, 1, e.data); err != nil {
 						t.Fatal(err)
 					}
-					got.state.cache.limit = 100 << g.IntN(12)
-					got.state.recentOperations.limit = 10 << g.IntN(6)
-					got.state.importFilter.size = 1 << g.IntN(4)
 				}
-
-				got.applyBatch(entries)
+				assert.NoError(t, b.Close())
 			}
 
-			checkEqual(t, got, want)
-			got.checkUsage()
-		})
-	}
+			if g.IntN(8) == 0 { // a restart
+				var err error
+				if got.state, err = Open(got.db, CurrentLevel); err != nil {
+					t.Fatal(err)
+				}
+				got.state.cache.limit = 100 << g.IntN(12)
+				got.state.recentOperations.limit = 10 << g.IntN(6)
+				got.state.importFilter.size = 1 << g.IntN(4)
+			}
 
+			got.applyBatch(entries)
+		}
+
+		checkEqual(t, got, want)
+		got.checkUsage()
+	})
+
+	if !randomized.IsFixed() {
+		return
+	}
 	for kind, k := range commandKinds {
 		switch kind {
 		case fsmpb.Kind_KIND_FORM_CLUSTER, fsmpb.Kind_KIND_RAISE_LEVEL, testKind: // not generated

@@ -13,6 +13,7 @@ import (
 
 	"example.com/chat/internal/base/cursor"
 	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/internal/dev/randomized"
 	"example.com/chat/internal/state/statetest"
 )
 
@@ -277,16 +278,20 @@ func (h *harness) eventsSince(account uint64, from Position, page int) (events [
 // other changed object once in its current state.
 func TestEventsSince_EqualsLive(t *testing.T) {
 	heavy.Only(t)
+	randomized.Run(t, randomized.Seeds{Count: 1}, compareWithLiveEvents)
+}
+
+func compareWithLiveEvents(t *testing.T, seed uint64) {
 	limitActiveRooms(t, 3)
 	limitMemberEvents(t, 2)
 	h := newHarness(t)
-	g := statetest.NewGenerator(1)
+	g := statetest.NewGenerator(seed)
 	g.KeepAccounts = true // the events of a deleted account have no name
 	h.applyRandom(g, 1300)
 
 	for _, account := range g.Accounts {
 		live := h.liveEvents(account)
-		if len(live) < 100 {
+		if randomized.IsFixed() && len(live) < 100 {
 			t.Errorf("account %d has only %d events", account, len(live))
 		}
 
@@ -312,8 +317,8 @@ func formatEvents(events []Event) (lines []string) {
 // the state changes, knows the same in the end as a reader of all live events.
 func TestEventsSince_ChangesBetweenPages(t *testing.T) {
 	received := 0
-	for seed := range uint64(5) {
-		limitActiveRooms(t, int(seed))
+	randomized.Run(t, randomized.Seeds{Count: 5}, func(t *testing.T, seed uint64) {
+		limitActiveRooms(t, int(seed%5))
 		limitMemberEvents(t, seed%2*2)
 		h := newHarness(t)
 		g := statetest.NewGenerator(seed)
@@ -340,9 +345,9 @@ func TestEventsSince_ChangesBetweenPages(t *testing.T) {
 			}
 		}
 		checkSameState(t, newClientState(reader, h.liveEvents(reader)...), client)
-	}
+	})
 
-	if received < 200 { // a single reader can be unlucky
+	if randomized.IsFixed() && received < 200 { // a single reader can be unlucky
 		t.Errorf("only %d events", received)
 	}
 }

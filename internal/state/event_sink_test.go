@@ -11,6 +11,7 @@ import (
 
 	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/internal/dev/randomized"
 	"example.com/chat/internal/state/fsmpb"
 	"example.com/chat/internal/state/statetest"
 )
@@ -78,7 +79,7 @@ func (x testIndex) update(e SinkEvent) {
 // An index that has only the events of a sink ends with exactly the messages of
 // the state.
 func TestSinkEvents_Index(t *testing.T) {
-	for seed := range heavy.Choose[uint64](3, 10) {
+	randomized.Run(t, randomized.Seeds{Count: heavy.Choose(3, 10)}, func(t *testing.T, seed uint64) {
 		h := newHarness(t)
 		g := statetest.NewGenerator(seed)
 		got := testIndex{}
@@ -106,10 +107,13 @@ func TestSinkEvents_Index(t *testing.T) {
 			}
 			return true
 		})
-		if len(want) == 0 || !maps.Equal(got, want) {
-			t.Errorf("seed %d: the index has\n%v, want\n%v", seed, got, want)
+		if randomized.IsFixed() && len(want) == 0 {
+			t.Error("the state has no message")
 		}
-	}
+		if !maps.Equal(got, want) {
+			t.Errorf("the index has\n%v, want\n%v", got, want)
+		}
+	})
 }
 
 // Events wait for MaxLag, and their records are removed when no sink needs

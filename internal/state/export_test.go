@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"example.com/chat/internal/dev/must"
+	"example.com/chat/internal/dev/randomized"
 	"example.com/chat/internal/state/statetest"
 )
 
@@ -18,49 +19,47 @@ import (
 // on the size of its pages, and ends from any cursor.
 func TestMigration_Random(t *testing.T) {
 	limitActiveRooms(t, 3)
-	for seed := range uint64(6) {
-		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
-			h := newHarness(t)
-			g := statetest.NewGenerator(seed)
-			h.applyRandom(g, 100)
-			for step := range 300 {
-				h.applyRandom(g, 1)
-				h.apply(Actor{}, nil, randomImport(g, h.nowMS, step/20))
-			}
+	randomized.Run(t, randomized.Seeds{Count: 6}, func(t *testing.T, seed uint64) {
+		h := newHarness(t)
+		g := statetest.NewGenerator(seed)
+		h.applyRandom(g, 100)
+		for step := range 300 {
+			h.applyRandom(g, 1)
+			h.apply(Actor{}, nil, randomImport(g, h.nowMS, step/20))
+		}
 
-			batched := newHarness(t)
-			for len(batched.log) < len(h.log) {
-				batched.applyBatch(batched.missingEntries(h, 1+g.IntN(40)))
-			}
-			checkEqual(t, batched, h)
+		batched := newHarness(t)
+		for len(batched.log) < len(h.log) {
+			batched.applyBatch(batched.missingEntries(h, 1+g.IntN(40)))
+		}
+		checkEqual(t, batched, h)
 
-			v := h.newView()
-			rooms := must.Get(v.RoomsAfter(0, 1000))
-			assert.Zero(t, v.meta.Quarantined)
-			h.checkUsage()
-			for account := range v.meta.LastId + 1 {
-				if v.activeAccount(account) != nil {
-					h.checkArchive(v, account)
-				}
+		v := h.newView()
+		rooms := must.Get(v.RoomsAfter(0, 1000))
+		assert.Zero(t, v.meta.Quarantined)
+		h.checkUsage()
+		for account := range v.meta.LastId + 1 {
+			if v.activeAccount(account) != nil {
+				h.checkArchive(v, account)
 			}
-			for _, room := range rooms {
-				rec := v.room(room)
-				members := v.lastNumbers(rosterPrefix(room))
-				assert.Equal(t, int(rec.Members), len(members))
-				assert.True(t, rec.Owner == 0 || slices.Contains(members, rec.Owner))
-			}
+		}
+		for _, room := range rooms {
+			rec := v.room(room)
+			members := v.lastNumbers(rosterPrefix(room))
+			assert.Equal(t, int(rec.Members), len(members))
+			assert.True(t, rec.Owner == 0 || slices.Contains(members, rec.Owner))
+		}
 
-			whole := exportAll(t, v, rooms, RoomExportCursor{}, 0)
-			for cost := 1; cost < 5; cost++ {
-				assert.Equal(t, whole, exportAll(t, v, rooms, RoomExportCursor{}, cost))
-			}
-			for range 100 {
-				number := func() uint64 { return g.Uint64N(9) - 2 } // also the largest ones
-				forged := RoomExportCursor{g.Uint32N(uint32(len(rooms))), uint8(g.IntN(9)), number(), number(), number()}
-				exportAll(t, v, rooms[:forged.Room+1], forged, 3)
-			}
-		})
-	}
+		whole := exportAll(t, v, rooms, RoomExportCursor{}, 0)
+		for cost := 1; cost < 5; cost++ {
+			assert.Equal(t, whole, exportAll(t, v, rooms, RoomExportCursor{}, cost))
+		}
+		for range 100 {
+			number := func() uint64 { return g.Uint64N(9) - 2 } // also the largest ones
+			forged := RoomExportCursor{g.Uint32N(uint32(len(rooms))), uint8(g.IntN(9)), number(), number(), number()}
+			exportAll(t, v, rooms[:forged.Room+1], forged, 3)
+		}
+	})
 }
 
 // randomImport returns a command with few keys and names, so that its parts refer

@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/internal/dev/randomized"
 	"example.com/chat/internal/state/fsmpb"
 	"example.com/chat/internal/state/statetest"
 )
@@ -548,45 +549,44 @@ func (m *model) markServers(ids []string, mark func(id string)) fsmpb.Reason {
 // TestModel applies random commands of all kinds, with retries, and compares
 // results and views with the model.
 func TestModel(t *testing.T) {
-	for seed := range heavy.Choose[uint64](5, 300) {
-		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
-			limitActiveRooms(t, int(seed%3))
-			limitMemberEvents(t, seed%2*2)
-			h := newHarness(t)
-			m := newModel()
-			g := statetest.NewGenerator(seed)
+	seeds := randomized.Seeds{Count: heavy.Choose(5, 300), Regressions: []uint64{42, 46, 180}}
+	randomized.Run(t, seeds, func(t *testing.T, seed uint64) {
+		limitActiveRooms(t, int(seed%3))
+		limitMemberEvents(t, seed%2*2)
+		h := newHarness(t)
+		m := newModel()
+		g := statetest.NewGenerator(seed)
 
-			for i := range 1000 {
-				h.nowMS += g.Int64N(10_000)
-				account, session, payload := g.Next()
-				if p, ok := payload.(interface{ GetRoom() uint64 }); ok && account == 0 && m.isInDeletedRoom(p.GetRoom()) {
-					continue // the model does not know the steps of CleanRoom
-				}
-				if m.namesFileOfDeletedRoom(payload) {
-					continue // the same
-				}
+		for i := range 1000 {
+			h.nowMS += g.Int64N(10_000)
+			account, session, payload := g.Next()
+			if p, ok := payload.(interface{ GetRoom() uint64 }); ok && account == 0 && m.isInDeletedRoom(p.GetRoom()) {
+				continue // the model does not know the steps of CleanRoom
+			}
+			if m.namesFileOfDeletedRoom(payload) {
+				continue // the same
+			}
 
-				actor := Actor{account, session}
-				op := h.newULID()
-				c := h.newCommand(actor, op, payload)
-				m.nowMS = h.nowMS
-				for range 1 + g.IntN(3) { // with retries
-					results := h.applyEntry(c)
-					m.index = h.index
-					g.Learn([]*Command{c}, results)
-					got := modeledPart(t, results[0])
-					want := m.apply(actor, op, payload)
-					if !proto.Equal(got, want) {
-						t.Fatalf("command %d, %T %v by %v: got %v, want %v", i, payload, payload, actor, got, want)
-					}
-				}
-
-				if i%100 == 99 {
-					m.checkViews(h)
+			actor := Actor{account, session}
+			op := h.newULID()
+			c := h.newCommand(actor, op, payload)
+			m.nowMS = h.nowMS
+			for range 1 + g.IntN(3) { // with retries
+				results := h.applyEntry(c)
+				m.index = h.index
+				g.Learn([]*Command{c}, results)
+				got := modeledPart(t, results[0])
+				want := m.apply(actor, op, payload)
+				if !proto.Equal(got, want) {
+					t.Fatalf("command %d, %T %v by %v: got %v, want %v", i, payload, payload, actor, got, want)
 				}
 			}
-		})
-	}
+
+			if i%100 == 99 {
+				m.checkViews(h)
+			}
+		}
+	})
 }
 
 // modeledPart returns a result without the fields that the model does not know.
@@ -611,13 +611,13 @@ func modeledPart(t testing.TB, r *Result) *Result {
 
 // applyBoth returns a function that applies a command to a state and to the
 // model, and compares the results.
-func (m *model) applyBoth(h *harness, seed uint64) func(Actor, proto.Message) *Result {
+func (m *model) applyBoth(h *harness) func(Actor, proto.Message) *Result {
 	return func(actor Actor, payload proto.Message) *Result {
 		op := h.newULID()
 		got := modeledPart(h.t, h.apply(actor, op, payload))
 		want := m.apply(actor, op, payload)
 		if !proto.Equal(got, want) {
-			h.t.Fatalf("seed %d, %T %v by %v: got %v, want %v", seed, payload, payload, actor, got, want)
+			h.t.Fatalf("%T %v by %v: got %v, want %v", payload, payload, actor, got, want)
 		}
 		return got
 	}
@@ -627,11 +627,12 @@ func (m *model) applyBoth(h *harness, seed uint64) func(Actor, proto.Message) *R
 // reactions change all the time. The commands of TestModel seldom form such
 // long chains.
 func TestModel_Rights(t *testing.T) {
-	for seed := range heavy.Choose[uint64](4, 100) {
+	seeds := randomized.Seeds{Count: heavy.Choose(4, 100), Regressions: []uint64{50}}
+	randomized.Run(t, seeds, func(t *testing.T, seed uint64) {
 		h := newHarness(t)
 		m := newModel()
 		g := statetest.NewGenerator(seed)
-		apply := m.applyBoth(h, seed)
+		apply := m.applyBoth(h)
 
 		users := make([]Actor, 6)
 		login := func(i int) {
@@ -678,17 +679,17 @@ func TestModel_Rights(t *testing.T) {
 				m.checkViews(h)
 			}
 		}
-	}
+	})
 }
 
 // TestModel_Unread is TestModel for one room and its threads, with only the
 // commands that change unread counts.
 func TestModel_Unread(t *testing.T) {
-	for seed := range heavy.Choose[uint64](2, 100) {
+	randomized.Run(t, randomized.Seeds{Count: heavy.Choose(2, 100)}, func(t *testing.T, seed uint64) {
 		h := newHarness(t)
 		m := newModel()
 		g := statetest.NewGenerator(seed)
-		apply := m.applyBoth(h, seed)
+		apply := m.applyBoth(h)
 
 		users := make([]Actor, 4)
 		for i := range users {
@@ -748,5 +749,5 @@ func TestModel_Unread(t *testing.T) {
 				m.checkViews(h)
 			}
 		}
-	}
+	})
 }

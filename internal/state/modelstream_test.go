@@ -8,6 +8,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/internal/dev/randomized"
 	"example.com/chat/internal/state/fsmpb"
 	"example.com/chat/internal/state/statetest"
 )
@@ -133,11 +134,11 @@ func completeMessages(events []Event) (complete []Event) {
 // TestModel_Streams is TestModel for one room and its threads, in which bots
 // stream while the members do everything that can affect a stream.
 func TestModel_Streams(t *testing.T) {
-	for seed := range heavy.Choose[uint64](2, 100) {
+	randomized.Run(t, randomized.Seeds{Count: heavy.Choose(2, 100)}, func(t *testing.T, seed uint64) {
 		h := newHarness(t)
 		m := newModel()
 		g := statetest.NewGenerator(seed)
-		apply := m.applyBoth(h, seed)
+		apply := m.applyBoth(h)
 		m.index = h.index + 1
 		apply(Actor{}, &RegisterSink{Name: "sink", MaxLagMs: dayMS})
 
@@ -203,5 +204,5 @@ func TestModel_Streams(t *testing.T) {
 				m.checkViews(h)
 			}
 		}
-	}
+	})
 }

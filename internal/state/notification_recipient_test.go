@@ -12,6 +12,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/internal/dev/randomized"
 	"example.com/chat/internal/state/statetest"
 )
 
@@ -69,15 +70,15 @@ func sentEvent(v *View, room, seq uint64) *SinkEvent {
 
 // TestPush compares Recipients with the rules in the schema.
 func TestPush(t *testing.T) {
+	random := randomized.Rand(t)
 	for _, members := range []int{20, 100, 101, 1001} {
-		t.Run(fmt.Sprint(members, " members"), func(t *testing.T) { testPush(t, members, false) })
+		t.Run(fmt.Sprint(members, " members"), func(t *testing.T) { testPush(t, random, members, false) })
 	}
-	t.Run("thread", func(t *testing.T) { testPush(t, 150, true) })
+	t.Run("thread", func(t *testing.T) { testPush(t, random, 150, true) })
 }
 
-func testPush(t *testing.T, members int, thread bool) {
+func testPush(t *testing.T, random *rand.Rand, members int, thread bool) {
 	h := newHarness(t)
-	random := rand.New(rand.NewPCG(1, uint64(members)))
 	sender := h.addUser("sender")
 	parent := h.mustApply(sender, &CreateRoom{Name: "room"}).Room
 	users := h.addPushUsers(members-1, parent)
@@ -370,7 +371,7 @@ func TestBadge_Cost(t *testing.T) {
 // it is sent, and when an edit adds the mention. Only an account that can read
 // a message receives its text.
 func TestRecipients_Random(t *testing.T) {
-	for seed := range heavy.Choose[uint64](1, 10) {
+	randomized.Run(t, randomized.Seeds{Count: heavy.Choose(1, 10)}, func(t *testing.T, seed uint64) {
 		h := newHarness(t)
 		g := statetest.NewGenerator(seed)
 		told := map[string]bool{}
@@ -388,19 +389,19 @@ func TestRecipients_Random(t *testing.T) {
 						continue
 					}
 					if ok, _ := v.CanRead(v.accountID(r.User), &Event{Room: r.Room, Seq: r.FirstSeq}); !ok {
-						t.Errorf("seed %d: %+v cannot read the message", seed, r)
+						t.Errorf("%+v cannot read the message", r)
 					}
 					if r.Action == ShowNotification {
 						id := fmt.Sprint(r.User, " ", r.Room, r.FirstSeq, e.Kind)
 						if told[id] {
-							t.Errorf("seed %d: %+v is told again", seed, r)
+							t.Errorf("%+v is told again", r)
 						}
 						told[id] = true
 					}
 				}
 			}
 		}
-	}
+	})
 }
 
 func TestRemovePushToken(t *testing.T) {

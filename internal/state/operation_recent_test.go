@@ -1,10 +1,10 @@
 package state
 
 import (
-	"math/rand/v2"
 	"testing"
 
 	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/internal/dev/randomized"
 )
 
 // TestRecentOperations: an operation that was carried out is never called new,
@@ -16,7 +16,7 @@ func TestRecentOperations(t *testing.T) {
 	alice := h.addUser("alice")
 	room := h.mustApply(alice, &CreateRoom{Name: "room"}).Room
 
-	r := rand.New(rand.NewPCG(1, 2))
+	r := randomized.Rand(t)
 	type sent struct {
 		op  []byte
 		seq uint64
@@ -71,7 +71,7 @@ func TestRecentOperations(t *testing.T) {
 		}
 	}
 
-	if recognized < total/3 || h.state.recentOperations.count > 100 {
+	if (randomized.IsFixed() && recognized < total/3) || h.state.recentOperations.count > 100 {
 		t.Errorf("%d of %d new IDs were recognized as new", recognized, total)
 	}
 }

@@ -12,6 +12,7 @@ import (
 
 	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/internal/dev/randomized"
 	"example.com/chat/internal/state/fsmpb"
 	"example.com/chat/internal/state/statetest"
 )
@@ -63,7 +64,7 @@ func (h *harness) setQuota(bytes int64) {
 // on batches.
 func TestQuota_Recount(t *testing.T) {
 	rejected := 0
-	for seed := range heavy.Choose[uint64](2, 10) {
+	randomized.Run(t, randomized.Seeds{Count: heavy.Choose(2, 10)}, func(t *testing.T, seed uint64) {
 		want := newHarness(t)
 		got := newHarness(t)
 		g := statetest.NewGenerator(seed)
@@ -94,9 +95,9 @@ func TestQuota_Recount(t *testing.T) {
 		}
 		checkEqual(t, got, want)
 		got.checkUsage()
-	}
+	})
 
-	if rejected == 0 {
+	if randomized.IsFixed() && rejected == 0 {
 		t.Error("no command was rejected")
 	}
 }

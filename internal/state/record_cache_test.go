@@ -2,11 +2,12 @@ package state
 
 import (
 	"fmt"
-	"math/rand/v2"
 	"slices"
 	"testing"
 
 	"github.com/alecthomas/assert/v2"
+
+	"example.com/chat/internal/dev/randomized"
 )
 
 // TestCache: the cache returns the last value of a key or nothing, never drops
@@ -15,7 +16,7 @@ func TestCache(t *testing.T) {
 	const limit = 1000
 	c := newCache(limit)
 	want := map[string]string{}
-	r := rand.New(rand.NewPCG(1, 2))
+	r := randomized.Rand(t)
 	hits := 0
 	for i := range 20_000 {
 		k := fmt.Sprintf("a%d", r.IntN(40))
@@ -55,7 +56,7 @@ func TestCache(t *testing.T) {
 			size += len(k) + len(e.value) + cacheEntryOverhead
 		}
 	}
-	if hits < 1000 || size > 2*limit+2000 {
+	if (randomized.IsFixed() && hits < 1000) || size > 2*limit+2000 {
 		t.Errorf("%d hits, and %d bytes at the end", hits, size)
 	}
 

@@ -12,6 +12,7 @@ import (
 	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/internal/base/cursor"
 	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/internal/dev/randomized"
 	"example.com/chat/internal/state/fsmpb"
 	"example.com/chat/internal/state/statetest"
 )
@@ -85,7 +86,7 @@ func (h *harness) createRooms(a Actor, n int) (rooms []uint64) {
 // receives each message of its rooms. So does a subscriber that resumes, in
 // pages between which the state changes.
 func TestArchive_NoMessageIsMissed(t *testing.T) {
-	for seed := range heavy.Choose[uint64](2, 30) {
+	randomized.Run(t, randomized.Seeds{Count: heavy.Choose(2, 30)}, func(t *testing.T, seed uint64) {
 		limitActiveRooms(t, 1+int(seed%3))
 		h := newHarness(t)
 		g := statetest.NewGenerator(seed)
@@ -134,13 +135,13 @@ func TestArchive_NoMessageIsMissed(t *testing.T) {
 		}
 		want := messages(h.events)
 		if got := messages(h.liveEvents(reader)); !slices.Equal(got, want) {
-			t.Errorf("seed %d: %d live messages, want %d", seed, len(got), len(want))
+			t.Errorf("%d live messages, want %d", len(got), len(want))
 		}
 		if got := messages(resumed); !slices.Equal(got, want) {
-			t.Errorf("seed %d: %d stored messages, want %d", seed, len(got), len(want))
+			t.Errorf("%d stored messages, want %d", len(got), len(want))
 		}
 		h.checkArchive(h.newView(), reader)
-	}
+	})
 }
 
 // TestArchive_ManyMissed: a subscriber that has missed more archived rooms than

@@ -3,11 +3,11 @@ package state
 import (
 	"fmt"
 	"maps"
-	"math/rand/v2"
 	"slices"
 	"testing"
 
 	"example.com/chat/internal/base/cursor"
+	"example.com/chat/internal/dev/randomized"
 )
 
 // limitMemberEvents replaces MaxMembersWithEvents until the end of a test,
@@ -99,7 +99,7 @@ func TestLargeRoom_MemberList(t *testing.T) {
 	const limit, active = 300, 16
 	limitMemberEvents(t, limit)
 	h := newHarness(t)
-	rnd := rand.New(rand.NewPCG(1, 1))
+	rnd := randomized.Rand(t)
 	room, owner, users := h.newCrowd(limit + active/2)
 	h.joinAll(room, users[active:])
 
@@ -154,7 +154,7 @@ func TestLargeRoom_MemberList(t *testing.T) {
 		}
 	}
 
-	if min(sizes[false], sizes[true]) < 50 {
+	if randomized.IsFixed() && min(sizes[false], sizes[true]) < 50 {
 		t.Errorf("the room was large in %d steps and small in %d, want both often", sizes[true], sizes[false])
 	}
 }

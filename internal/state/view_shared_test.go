@@ -11,6 +11,7 @@ import (
 	"github.com/alecthomas/assert/v2"
 	"google.golang.org/protobuf/proto"
 
+	"example.com/chat/internal/dev/randomized"
 	"example.com/chat/internal/state/statetest"
 	"example.com/chat/internal/state/viewcache"
 )
@@ -19,9 +20,10 @@ import (
 // same records through the cache as their snapshots have. Some batches are
 // closed without a commit, and the smaller cache drops records all the time.
 func TestSharedReads(t *testing.T) {
-	for seed, cacheBytes := range []int{viewCacheBytes, 20_000} {
+	randomized.Run(t, randomized.Seeds{Count: 2}, func(t *testing.T, seed uint64) {
+		cacheBytes := []int{viewCacheBytes, 20_000}[seed%2]
 		h := newHarness(t)
-		g := statetest.NewGenerator(uint64(seed))
+		g := statetest.NewGenerator(seed)
 		h.state.shared.records = viewcache.New(cacheBytes)
 		stopSharing := h.state.ShareSnapshots()
 
@@ -74,7 +76,7 @@ func TestSharedReads(t *testing.T) {
 		close(work)
 		readers.Wait()
 		assert.NoError(t, stopSharing())
-	}
+	})
 }
 
 // compareWithSnapshot reads keys from a view, with and without its cache.

@@ -18,6 +18,7 @@ import (
 
 	"example.com/chat"
 	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/internal/dev/randomized"
 	"example.com/chat/rpc/chattest"
 )
 
@@ -41,14 +42,12 @@ func TestScript_Mirror(t *testing.T) {
 func TestScript_MirrorRandom(t *testing.T) {
 	heavy.Only(t)
 	t.Parallel()
-	for seed := range heavy.Choose(1, 10) {
-		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { runRandomMirrors(t, seed) })
-	}
+	randomized.Run(t, randomized.Seeds{Count: heavy.Choose(1, 10)}, runRandomMirrors)
 }
 
 // runRandomMirrors starts the script, and executes the commands that it prints,
 // such as "kill 2". It confirms each command with an empty line.
-func runRandomMirrors(t *testing.T, seed int) {
+func runRandomMirrors(t *testing.T, seed uint64) {
 	c := newMirrorCluster(t, 3)
 	cmd := exec.CommandContext(t.Context(), "node", "--experimental-websocket", "testdata/randommirror.mjs", fmt.Sprint(seed))
 	var servers []*faultyServer

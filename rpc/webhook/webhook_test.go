@@ -7,7 +7,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	mathrand "math/rand/v2"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -27,6 +26,7 @@ import (
 	"example.com/chat"
 	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/dev/must"
+	"example.com/chat/internal/dev/randomized"
 	"example.com/chat/rpc/admin"
 	"example.com/chat/rpc/chatpb"
 	"example.com/chat/rpc/chattest"
@@ -402,7 +402,7 @@ func TestDeliver_FaultDuringFlood(t *testing.T) {
 		assert.Equal(t, []string{"a", "b", "c"}, slices.Sorted(slices.Values(p.texts())), name)
 	}
 
-	random := mathrand.New(mathrand.NewPCG(1, 2))
+	random := randomized.Rand(t)
 	for start := range 40 {
 		for _, length := range []int{3, 8, 200} {
 			check(fmt.Sprint("outage ", start, length), func(i int) bool { return start <= i && i < start+length })

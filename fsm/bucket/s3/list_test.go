@@ -126,7 +126,7 @@ func TestList_LateDisorder(t *testing.T) {
 }
 
 func TestList_Endless(t *testing.T) {
-	heavy.OnlyLong(t)
+	heavy.OnlyFull(t)
 	entry := "<Contents><Key>" + strings.Repeat("k", 200) + "/" + strings.Repeat("k", 190) + "%d</Key></Contents>"
 	for want, count := range map[error]int{errEndless: 0, errTooMany: 1000} {
 		page := "<ListBucketResult><IsTruncated>true</IsTruncated><NextContinuationToken>1</NextContinuationToken>"

@@ -19,6 +19,7 @@ import (
 	"example.com/chat/internal/base/memdisk"
 	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/dev/must"
+	"example.com/chat/internal/dev/randomized"
 	"example.com/chat/internal/peer/nodeinfo"
 	"example.com/chat/internal/state"
 )
@@ -51,8 +52,10 @@ func prepareRestore(d *Dir) nodeinfo.Cluster {
 // then have no cluster and no state, or the new cluster and its whole state.
 func TestAdoptRestored_PowerLoss(t *testing.T) {
 	heavy.Only(t)
-	seed := rand.Uint64()
-	t.Log("seed", seed)
+	randomized.Run(t, randomized.Seeds{Count: 1}, cutPowerDuringRestore)
+}
+
+func cutPowerDuringRestore(t *testing.T, seed uint64) {
 	rng := rand.New(rand.NewPCG(seed, 0))
 
 	mem := vfs.NewCrashableMem()

@@ -2,7 +2,6 @@ package diskfs
 
 import (
 	"encoding/binary"
-	"math/rand/v2"
 	"slices"
 	"sync/atomic"
 	"syscall"
@@ -16,6 +15,7 @@ import (
 	"go.uber.org/zap"
 
 	"example.com/chat/internal/base/memdisk"
+	"example.com/chat/internal/dev/randomized"
 )
 
 // TestOpenPebble_WriteFails: one call that writes fails, each in turn, and
@@ -24,6 +24,7 @@ import (
 // files can be opened again.
 func TestOpenPebble_WriteFails(t *testing.T) {
 	const step = 5 // of the calls, to save time
+	rng := randomized.Rand(t)
 	start := time.Now()
 	for at := int64(1); ; at += step {
 		var calls atomic.Int64
@@ -44,7 +45,7 @@ func TestOpenPebble_WriteFails(t *testing.T) {
 			return
 		}
 
-		on = on.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: 50, RNG: rand.New(rand.NewPCG(1, uint64(at)))})
+		on = on.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: 50, RNG: rng})
 		db, err := OpenPebble(FS{on}, "db", &pebble.Options{}, zap.NewNop(), func(err error) { t.Error(err) })
 		if err != nil {
 			t.Fatalf("call %d: %v", at, err)

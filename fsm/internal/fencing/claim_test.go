@@ -19,6 +19,7 @@ import (
 	"example.com/chat/fsm/bucket"
 	"example.com/chat/fsm/bucket/buckettest"
 	"example.com/chat/internal/dev/must"
+	"example.com/chat/internal/dev/randomized"
 	"example.com/chat/internal/state"
 )
 
@@ -53,7 +54,7 @@ func TestClaim_Abandoned(t *testing.T) {
 // TestClaim_Random lets new nodes start together, while requests fail or take
 // seconds. Exactly one of them must form a cluster.
 func TestClaim_Random(t *testing.T) {
-	for seed := range uint64(200) {
+	randomized.Run(t, randomized.Seeds{Count: 200}, func(t *testing.T, seed uint64) {
 		synctest.Test(t, func(t *testing.T) {
 			var mu sync.Mutex
 			rng := rand.New(rand.NewPCG(seed, 0))
@@ -93,9 +94,9 @@ func TestClaim_Random(t *testing.T) {
 				})
 			}
 			nodes.Wait()
-			assert.Equal(t, 1, formed.Load(), "seed %d", seed)
+			assert.Equal(t, 1, formed.Load())
 		})
-	}
+	})
 }
 
 // An empty node advises a restore only if there is a backup, and the deletion of

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"io"
 	"maps"
@@ -18,11 +17,11 @@ import (
 
 	"example.com/chat/fsm/bucket/buckettest"
 	"example.com/chat/internal/base/wait"
+	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/dev/must"
+	"example.com/chat/internal/dev/randomized"
 	"example.com/chat/internal/peer/nodeinfo"
 )
-
-var seeds = flag.Int("seeds", 12, "the number of schedules of TestLease_Random")
 
 // TestLease_Random runs several clusters on one bucket: an owner, and clones,
 // recoveries and restores of any of them. Each puts objects, and deletes as if
@@ -33,22 +32,20 @@ var seeds = flag.Int("seeds", 12, "the number of schedules of TestLease_Random")
 // DESIGN.md lists the invariants. In every fourth schedule, the first cluster
 // only has elections and quick restarts.
 func TestLease_Random(t *testing.T) {
-	for seed := range *seeds {
-		t.Run(fmt.Sprint("seed_", seed), func(t *testing.T) {
-			t.Parallel()
-			synctest.Test(t, func(t *testing.T) {
-				w := &world{
-					t:      t,
-					host:   buckettest.NewMemory(),
-					start:  time.Now(),
-					plan:   &random{rng: rand.New(rand.NewPCG(uint64(seed), 0))},
-					jitter: &random{rng: rand.New(rand.NewPCG(uint64(seed), 1))},
-				}
-				w.ctx, w.cancel = context.WithCancel(t.Context())
-				w.run(seed%4 == 0)
-			})
+	seeds := randomized.Seeds{Count: heavy.Choose(12, 1000), Regressions: []uint64{154}, Parallel: true}
+	randomized.Run(t, seeds, func(t *testing.T, seed uint64) {
+		synctest.Test(t, func(t *testing.T) {
+			w := &world{
+				t:      t,
+				host:   buckettest.NewMemory(),
+				start:  time.Now(),
+				plan:   &random{rng: rand.New(rand.NewPCG(seed, 0))},
+				jitter: &random{rng: rand.New(rand.NewPCG(seed, 1))},
+			}
+			w.ctx, w.cancel = context.WithCancel(t.Context())
+			w.run(seed%4 == 0)
 		})
-	}
+	})
 }
 
 // world is one schedule.

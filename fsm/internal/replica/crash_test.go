@@ -18,13 +18,11 @@ import (
 	"example.com/chat/internal/base/memdisk"
 	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/dev/must"
+	"example.com/chat/internal/dev/randomized"
 	"example.com/chat/internal/state"
 )
 
-var (
-	cuts    = flag.Int("cuts", defaultCuts, "TestPower_EveryWrite checks every n-th power cut")
-	cutSeed = flag.Uint64("cutseed", 1, "random seed for the unsynced data that a power cut leaves")
-)
+var cuts = flag.Int("cuts", defaultCuts, "TestPower_EveryWrite checks every n-th power cut")
 
 // crashHistory is what one machine has done, with what a power loss at each
 // place would have left.
@@ -42,7 +40,7 @@ type crashHistory struct {
 func recordHistory(t *testing.T, commands int, seed uint64) *crashHistory {
 	h := &crashHistory{}
 	synctest.Test(t, func(t *testing.T) {
-		s := prepareSimulation(t, 1, 1, bugs{})
+		s := prepareSimulation(t, 1, seed, bugs{})
 		s.compareEvery = 24 * time.Hour
 		m := s.machines[0]
 		p := m.attachPower(seed)
@@ -50,7 +48,7 @@ func recordHistory(t *testing.T, commands int, seed uint64) *crashHistory {
 		s.run()
 		l := startLoad(s, 0)
 
-		r := rand.New(rand.NewPCG(1, 7))
+		r := rand.New(rand.NewPCG(seed, 7))
 		for i := range commands {
 			l.propose(r, newOperationID(r), &state.SendMessage{Target: state.ToRoom(l.room), Text: fmt.Sprint("message ", i)})
 			p.recordAcknowledged(m.node().replica.Applied())
@@ -113,9 +111,13 @@ func (h *crashHistory) computeStates(t *testing.T) {
 // written, and may contain what was being written. It must have every
 // acknowledged command, and its state must be that of its log.
 func TestPower_EveryWrite(t *testing.T) {
-	h := recordHistory(t, heavy.Choose(80, 200), *cutSeed)
+	randomized.Run(t, randomized.Seeds{Count: 1}, cutPowerAtEveryWrite)
+}
+
+func cutPowerAtEveryWrite(t *testing.T, seed uint64) {
+	h := recordHistory(t, heavy.Choose(80, 200), seed)
 	t.Logf("%d places for a power loss", len(h.cuts))
-	for i := 0; i < len(h.cuts); i += *cuts {
+	for i := int(seed % uint64(*cuts)); i < len(h.cuts); i += *cuts {
 		synctest.Test(t, func(t *testing.T) { h.checkRestart(t, &h.cuts[i]) })
 	}
 }
@@ -180,11 +182,15 @@ func sameContents(a, b logContents) bool {
 // TestPower_Cluster simulates power losses on the machines of a cluster in
 // turn, while clients send. Every machine must start again. All must have every
 // acknowledged message once, and equal states.
-func TestPower_Cluster(t *testing.T) { synctest.Test(t, testClusterPowerLosses) }
+func TestPower_Cluster(t *testing.T) {
+	randomized.Run(t, randomized.Seeds{Count: 1}, func(t *testing.T, seed uint64) {
+		synctest.Test(t, func(t *testing.T) { testClusterPowerLosses(t, seed) })
+	})
+}
 
-func testClusterPowerLosses(t *testing.T) {
-	s := prepareSimulation(t, 3, *cutSeed, bugs{})
-	r := rand.New(rand.NewPCG(*cutSeed, 8))
+func testClusterPowerLosses(t *testing.T, seed uint64) {
+	s := prepareSimulation(t, 3, seed, bugs{})
+	r := rand.New(rand.NewPCG(seed, 8))
 	for i, m := range s.machines {
 		m.attachPower(uint64(i))
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/internal/dev/randomized"
 	"example.com/chat/internal/peer"
 	"example.com/chat/internal/peer/nodeinfo"
 	"example.com/chat/internal/state"
@@ -172,14 +173,14 @@ func (l *clientLoad) sendToLeader(n *runningNode, text string) {
 func TestSim_Reads(t *testing.T) {
 	heavy.OrRace(t)
 	reads := 0
-	for seed := range uint64(max(*seeds/6, 1)) {
+	randomized.Run(t, randomized.Seeds{Count: max(*scale/6, 1)}, func(t *testing.T, seed uint64) {
 		faults, n := simulateAndCount(t, 3+2*int(seed%2), seed, bugs{}, runDepositions)
 		for _, f := range faults {
-			t.Errorf("seed %d: %s", seed, f)
+			t.Error(f)
 		}
 		reads += n
-	}
-	if want := 250 * min(*seeds, 40); reads < want {
+	})
+	if want := 250 * min(*scale, 40); randomized.IsFixed() && reads < want {
 		t.Errorf("%d reads, want %d", reads, want)
 	}
 	t.Logf("%d reads", reads)

@@ -2,7 +2,6 @@ package replica
 
 import (
 	"errors"
-	"flag"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -23,12 +22,8 @@ import (
 	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/dev/must"
+	"example.com/chat/internal/dev/randomized"
 	"example.com/chat/internal/state"
-)
-
-var (
-	diskFaults    = flag.Int("diskfaults", 1, "how often TestDiskFault makes a call of each kind fail")
-	diskFaultSeed = flag.Uint64("diskfaultseed", 1, "random seed that selects the failing calls")
 )
 
 // faultyDisk makes one call of a machine's file system fail. The kind of a call
@@ -339,6 +334,10 @@ func (d *faultyDisk) checkReported(t *testing.T, kind string) bool {
 // and the node must start again with everything that it has acknowledged.
 func TestDiskFault(t *testing.T) {
 	heavy.OrRace(t)
+	randomized.Run(t, randomized.Seeds{Count: 1}, failDiskCalls)
+}
+
+func failDiskCalls(t *testing.T, seed uint64) {
 	var first, later map[string]int // number of calls of each kind
 	synctest.Test(t, func(t *testing.T) {
 		d := newFaultyDisk()
@@ -351,7 +350,7 @@ func TestDiskFault(t *testing.T) {
 		c.stop()
 	})
 
-	r := rand.New(rand.NewPCG(*diskFaultSeed, 8))
+	r := rand.New(rand.NewPCG(seed, 8))
 	failed := 0
 	arm := func(d *faultyDisk, kind string, calls int) {
 		skip := r.IntN(calls)
@@ -362,36 +361,34 @@ func TestDiskFault(t *testing.T) {
 		d.arm(kind, skip, err)
 	}
 
-	for range *diskFaults {
-		for _, kind := range slices.Sorted(maps.Keys(first)) {
-			synctest.Test(t, func(t *testing.T) {
-				d := newFaultyDisk()
-				arm(d, kind, first[kind])
-				c := startFaultyCluster(t, d)
-				if d.checkReported(t, kind) {
-					failed++
-				}
-				c.stop()
-			})
-		}
-
+	for _, kind := range slices.Sorted(maps.Keys(first)) {
 		synctest.Test(t, func(t *testing.T) {
 			d := newFaultyDisk()
+			arm(d, kind, first[kind])
 			c := startFaultyCluster(t, d)
-			c.useDisk()
-			for _, kind := range slices.Sorted(maps.Keys(later)) {
-				arm(d, kind, later[kind])
-				c.useDisk()
-				if d.checkReported(t, kind) {
-					failed++
-				}
+			if d.checkReported(t, kind) {
+				failed++
 			}
 			c.stop()
 		})
 	}
 
+	synctest.Test(t, func(t *testing.T) {
+		d := newFaultyDisk()
+		c := startFaultyCluster(t, d)
+		c.useDisk()
+		for _, kind := range slices.Sorted(maps.Keys(later)) {
+			arm(d, kind, later[kind])
+			c.useDisk()
+			if d.checkReported(t, kind) {
+				failed++
+			}
+		}
+		c.stop()
+	})
+
 	// The calls differ a little from run to run.
-	if all := *diskFaults * (len(first) + len(later)); failed < all*9/10 {
+	if all := len(first) + len(later); randomized.IsFixed() && failed < all*9/10 {
 		t.Errorf("only %d of %d calls have failed", failed, all)
 	}
 }

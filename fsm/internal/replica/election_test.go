@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/internal/dev/randomized"
 	"example.com/chat/internal/dev/simnet"
 )
 
@@ -21,9 +22,9 @@ import (
 var roundTrips = []time.Duration{400 * time.Microsecond, 80 * time.Millisecond, 250 * time.Millisecond}
 
 // runWithRoundTrip calls f with a stable cluster whose disks take 2 ms.
-func runWithRoundTrip(t *testing.T, nodes int, roundTrip time.Duration, f func(*simulation, *clientLoad)) {
+func runWithRoundTrip(t *testing.T, seed uint64, nodes int, roundTrip time.Duration, f func(*simulation, *clientLoad)) {
 	synctest.Test(t, func(t *testing.T) {
-		s := prepareSimulation(t, nodes, 0, bugs{})
+		s := prepareSimulation(t, nodes, seed, bugs{})
 		s.net = simnet.New(roundTrip / 2)
 		for _, m := range s.machines {
 			m.disk.latency.Store(&diskLatency{usual: 2 * time.Millisecond})
@@ -51,6 +52,7 @@ func (s *simulation) awaitStableLeader() *machine {
 // a silent leader costs the timeout, and one election is usually enough.
 func TestFailover(t *testing.T) {
 	heavy.OrRace(t)
+	seed := randomized.Rand(t).Uint64()
 	faults := map[string]struct {
 		fail     func(*machine)
 		noticeIn time.Duration
@@ -65,8 +67,8 @@ func TestFailover(t *testing.T) {
 				t.Run(fmt.Sprintf("%d nodes/%v/%s", nodes, roundTrip, name), func(t *testing.T) {
 					var elected, acked []time.Duration
 					var terms uint64
-					runWithRoundTrip(t, nodes, roundTrip, func(s *simulation, l *clientLoad) {
-						for range max(*seeds/2, 9) {
+					runWithRoundTrip(t, seed, nodes, roundTrip, func(s *simulation, l *clientLoad) {
+						for range max(*scale/2, 9) {
 							old := s.awaitStableLeader()
 							term := old.node().replica.Term()
 							e, a := s.measureFailover(l, old, fault.fail)
@@ -92,7 +94,8 @@ func TestFailover(t *testing.T) {
 // writes its term and its own vote.
 func TestFailover_SlowDisks(t *testing.T) {
 	heavy.OrRace(t)
-	runWithRoundTrip(t, 3, roundTrips[0], func(s *simulation, _ *clientLoad) {
+	seed := randomized.Rand(t).Uint64()
+	runWithRoundTrip(t, seed, 3, roundTrips[0], func(s *simulation, _ *clientLoad) {
 		setLatency := func(d time.Duration) {
 			for _, m := range s.machines {
 				m.disk.latency.Store(&diskLatency{usual: d})
@@ -118,11 +121,12 @@ func TestFailover_SlowDisks(t *testing.T) {
 // longest round trip it may, because a new connection takes the whole timeout.
 func TestFailover_Reset(t *testing.T) {
 	heavy.OrRace(t)
+	seed := randomized.Rand(t).Uint64()
 	for _, roundTrip := range roundTrips[:2] {
 		t.Run(roundTrip.String(), func(t *testing.T) {
-			runWithRoundTrip(t, 3, roundTrip, func(s *simulation, l *clientLoad) {
+			runWithRoundTrip(t, seed, 3, roundTrip, func(s *simulation, l *clientLoad) {
 				term := s.awaitStableLeader().node().replica.Term()
-				for range max(*seeds/2, 9) {
+				for range max(*scale/2, 9) {
 					l.sendSteadily(100*time.Millisecond, 100)
 					time.Sleep(time.Duration(s.rng.IntN(1000)) * time.Millisecond)
 					for i, a := range s.machines {

@@ -11,10 +11,11 @@ import (
 	"github.com/hashicorp/raft"
 
 	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/internal/dev/randomized"
 	"example.com/chat/internal/state"
 )
 
-var seeds = flag.Int("seeds", defaultSeeds, "scales the number of runs of TestSim_Reads, TestSim_Level, TestStability and TestFailover")
+var scale = flag.Int("scale", defaultScale, "scales the number of runs of TestSim_Reads, TestSim_Level, TestStability and TestFailover")
 
 // leader returns a machine whose node is the leader, or nil.
 func (s *simulation) leader() *machine {
@@ -163,7 +164,7 @@ func runLateTimeouts(s *simulation, l *clientLoad) {
 // TestSim_FindsBugs switches on one bug after the other, and expects that the
 // checks find it.
 func TestSim_FindsBugs(t *testing.T) {
-	heavy.OnlyLong(t) // it tests the tests
+	heavy.OnlyFull(t) // it tests the tests
 	for name, tt := range map[string]struct {
 		bugs   bugs
 		nodes  int
@@ -193,11 +194,11 @@ func TestSim_FindsBugs(t *testing.T) {
 // TestSim_Scripts runs the schedules that find bugs without a bug.
 func TestSim_Scripts(t *testing.T) {
 	heavy.OrRace(t)
-	for seed := range heavy.Choose[uint64](1, 2) {
+	randomized.Run(t, randomized.Seeds{Count: heavy.Choose(1, 2)}, func(t *testing.T, seed uint64) {
 		faults := simulate(t, 3, seed, bugs{}, runConflicts)
 		faults = append(faults, simulate(t, 3, seed, bugs{}, runLateTimeouts)...)
 		for _, f := range faults {
-			t.Errorf("seed %d: %s", seed, f)
+			t.Error(f)
 		}
-	}
+	})
 }

@@ -3,7 +3,6 @@ package replica
 import (
 	"context"
 	"errors"
-	"fmt"
 	"math/rand/v2"
 	"sync"
 	"sync/atomic"
@@ -19,6 +18,7 @@ import (
 	"example.com/chat/internal/base/background"
 	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/internal/dev/randomized"
 	"example.com/chat/internal/peer/nodeinfo"
 	"example.com/chat/internal/state"
 	"example.com/chat/internal/state/fsmpb"
@@ -162,33 +162,31 @@ func commandWithoutRights() *state.Command {
 // fail.
 func TestSim_Level(t *testing.T) {
 	heavy.OrRace(t)
-	for seed := range uint64(max(*seeds/5, 4)) {
-		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
-			var supported atomic.Bool
-			runUpgraded(t, seed, &supported, func(t *testing.T, s *simulation) {
-				ctx := t.Context()
-				rng := rand.New(rand.NewPCG(seed, 1))
-				checkStays := func(why string) {
-					s.converge()
-					assert.Equal(t, 1, s.leader().node().replica.Level(), why)
-				}
-
-				s.submitDuringFaults(ctx, rng, nextLevelCommand)
-				checkStays("a server lacks the level")
-
-				supported.Store(true)
-				s.submitDuringFaults(background.Mark(ctx), rng, nextLevelCommand)
-				checkStays("only background work needs the level")
-				s.submitDuringFaults(ctx, rng, commandWithoutRights())
-				checkStays("only rejected commands need the level")
-
-				s.submitDuringFaults(ctx, rng, nextLevelCommand)
+	randomized.Run(t, randomized.Seeds{Count: max(*scale/5, 4)}, func(t *testing.T, seed uint64) {
+		var supported atomic.Bool
+		runUpgraded(t, seed, &supported, func(t *testing.T, s *simulation) {
+			ctx := t.Context()
+			rng := rand.New(rand.NewPCG(seed, 1))
+			checkStays := func(why string) {
 				s.converge()
-				_, err := s.followers()[0].node().replica.Propose(ctx, nextLevelCommand)
-				assert.NoError(t, err)
-			})
+				assert.Equal(t, 1, s.leader().node().replica.Level(), why)
+			}
+
+			s.submitDuringFaults(ctx, rng, nextLevelCommand)
+			checkStays("a server lacks the level")
+
+			supported.Store(true)
+			s.submitDuringFaults(background.Mark(ctx), rng, nextLevelCommand)
+			checkStays("only background work needs the level")
+			s.submitDuringFaults(ctx, rng, commandWithoutRights())
+			checkStays("only rejected commands need the level")
+
+			s.submitDuringFaults(ctx, rng, nextLevelCommand)
+			s.converge()
+			_, err := s.followers()[0].node().replica.Propose(ctx, nextLevelCommand)
+			assert.NoError(t, err)
 		})
-	}
+	})
 }
 
 // submitDuringFaults submits c among commands of the first level, concurrently

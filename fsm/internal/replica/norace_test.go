@@ -5,7 +5,7 @@ package replica
 import "example.com/chat/internal/dev/heavy"
 
 var (
-	defaultSeeds = heavy.Choose(2, 40)
+	defaultScale = heavy.Choose(2, 40)
 	defaultCuts  = heavy.Choose(16, 1)
 	defaultFlips = heavy.Choose(60, 1000)
 )

@@ -4,7 +4,7 @@ package replica
 
 // The race detector makes fake time eight times slower.
 const (
-	defaultSeeds = 6
+	defaultScale = 6
 	defaultCuts  = 16
 	defaultFlips = 100
 )

@@ -14,6 +14,7 @@ import (
 
 	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/internal/dev/randomized"
 )
 
 // Followers apply an entry immediately after its commit, also if they received
@@ -109,7 +110,7 @@ func TestReplica_RestartedFollower(t *testing.T) {
 		150 * time.Millisecond: 400 * time.Millisecond,
 		5 * time.Second:        1500 * time.Millisecond,
 	} {
-		for seed := range uint64(3) {
+		randomized.Run(t, randomized.Seeds{Count: 3}, func(t *testing.T, seed uint64) {
 			synctest.Test(t, func(t *testing.T) {
 				s := prepareSimulation(t, 3, seed, bugs{})
 				s.compareEvery = 24 * time.Hour
@@ -132,11 +133,11 @@ func TestReplica_RestartedFollower(t *testing.T) {
 						time.Sleep(time.Millisecond)
 					}
 					if took := time.Since(start); took > limit {
-						t.Errorf("seed %d: after a downtime of %v, the follower applied all entries in %v", seed, downtime, took)
+						t.Errorf("after a downtime of %v, the follower applied all entries in %v", downtime, took)
 					}
 				}
 			})
-		}
+		})
 	}
 }
 

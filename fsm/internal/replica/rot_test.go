@@ -21,6 +21,7 @@ import (
 	"example.com/chat/fsm/internal/store"
 	"example.com/chat/internal/base/memdisk"
 	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/internal/dev/randomized"
 	"example.com/chat/internal/state"
 )
 
@@ -32,8 +33,12 @@ var flips = flag.Int("flips", defaultFlips, "number of bits that TestRot flips")
 // it returns must be correct. It must not panic.
 func TestRot(t *testing.T) {
 	heavy.OrRace(t)
-	h := recordHistory(t, heavy.Choose(80, 200), 1)
-	r := rand.New(rand.NewPCG(*cutSeed, 9))
+	randomized.Run(t, randomized.Seeds{Count: 1}, flipBits)
+}
+
+func flipBits(t *testing.T, seed uint64) {
+	h := recordHistory(t, heavy.Choose(80, 200), seed)
+	r := rand.New(rand.NewPCG(seed, 9))
 
 	found := map[string]int{}
 	for range *flips {

@@ -42,7 +42,7 @@ func TestStability(t *testing.T) {
 						}
 					}
 
-					took, failed := l.sendSteadily(10*time.Second*time.Duration(min(*seeds, 40))/40, 200)
+					took, failed := l.sendSteadily(10*time.Second*time.Duration(min(*scale, 40))/40, 200)
 					for _, m := range s.machines {
 						m.disk.latency.Store(nil)
 					}

@@ -365,7 +365,7 @@ func TestTransfer_StuckLeader(t *testing.T) {
 // The log behind a snapshot stays during the transfer, whatever the number of
 // its entries. All limits have their defaults.
 func TestTransfer_ManyEntries(t *testing.T) {
-	heavy.OnlyLong(t)
+	heavy.OnlyFull(t)
 	synctest.Test(t, func(t *testing.T) {
 		s, l := newTransferSim(t, nil)
 		leader, follower := leaveBehind(s, l, 8<<20, true)

@@ -20,6 +20,7 @@ import (
 
 	"example.com/chat/internal/dev/golden"
 	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/internal/dev/randomized"
 	"example.com/chat/internal/state"
 	"example.com/chat/internal/state/fsmpb"
 	"example.com/chat/internal/state/statetest"
@@ -125,7 +126,7 @@ func TestGolden(t *testing.T) {
 				}
 			}
 
-			t.Run("divided", func(t *testing.T) { g.testDivided(t) })
+			t.Run("divided", func(t *testing.T) { g.testDivided(t, randomized.Rand(t)) })
 			t.Run("directory", func(t *testing.T) { g.testDirectory(t) })
 			t.Run("backup", func(t *testing.T) { g.testBackup(t) })
 		})
@@ -134,8 +135,7 @@ func TestGolden(t *testing.T) {
 
 // testDivided sends a snapshot of a part of the log to another FSM, which
 // applies the rest.
-func (g *goldenLog) testDivided(t *testing.T) {
-	r := rand.New(rand.NewPCG(5, 5))
+func (g *goldenLog) testDivided(t *testing.T, r *rand.Rand) {
 	sender := newTestFSM(t)
 	for at := 1; at < len(g.logs); at += 1 + r.IntN(len(g.logs)/heavy.Choose(4, 12)) {
 		sender.applyAll(g.logs[sender.Applied():at], 1+r.IntN(9))

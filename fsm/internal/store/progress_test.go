@@ -3,11 +3,12 @@ package store
 import (
 	"context"
 	"errors"
-	"math/rand/v2"
 	"slices"
 	"sync"
 	"testing"
 	"testing/synctest"
+
+	"example.com/chat/internal/dev/randomized"
 )
 
 // Each waiter wakes at its index and not earlier, in any order of calls. A
@@ -22,7 +23,7 @@ func TestProgress_Waiters(t *testing.T) {
 		errCancelled := errors.New("cancelled")
 		ctx, cancel := context.WithCancelCause(t.Context())
 
-		r := rand.New(rand.NewPCG(3, 3))
+		r := randomized.Rand(t)
 		want := map[uint64]int{}
 		for range n {
 			index := 1 + r.Uint64N(n/2)

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -23,6 +22,7 @@ import (
 	"example.com/chat/fsm/internal/diskfs"
 	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/internal/dev/randomized"
 	"example.com/chat/internal/state/fsmpb"
 )
 
@@ -84,7 +84,7 @@ func TestStream_Corrupt(t *testing.T) {
 	fsm := newTestFSM(t)
 	fsm.applyAll(makeLog(t, 20), 10)
 	head := len(streamMagic) + 4 + int(binary.BigEndian.Uint32(good[len(streamMagic):])) + sha256.Size
-	r := rand.New(rand.NewPCG(2, 2))
+	r := randomized.Rand(t)
 	places := heavy.Choose(20, 200)
 
 	var flips []int

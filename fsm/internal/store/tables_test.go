@@ -15,6 +15,7 @@ import (
 
 	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/internal/dev/randomized"
 )
 
 // buildTable returns a table with a filter and with values of the given size.
@@ -73,7 +74,7 @@ func TestSendTable(t *testing.T) {
 func TestSendTable_Corrupt(t *testing.T) {
 	heavy.Only(t)
 	good := buildTable(t, 5000, 300)
-	r := rand.New(rand.NewPCG(3, 3))
+	r := randomized.Rand(t)
 	places := []int{0, 1, copyBufferSize - 1, copyBufferSize, len(good) - 1}
 	for range heavy.Choose(30, 300) {
 		places = append(places, r.IntN(len(good)), len(good)-1-r.IntN(4000))

@@ -15,7 +15,7 @@ import (
 // TestDevServer: a user logs in and chats through "npm run dev". The scripts
 // have source maps, and the page shows a change of a source by itself.
 func TestDevServer(t *testing.T) {
-	heavy.OnlyLong(t)
+	heavy.OnlyFull(t)
 	waits.enter(t)
 	ann, ben, room := newPair(t)
 	ben.send(room, "hello")

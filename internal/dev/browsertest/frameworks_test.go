@@ -31,7 +31,7 @@ func TestFrameworks(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			if c.name == "React 18" {
-				heavy.OnlyLong(t)
+				heavy.OnlyFull(t)
 			}
 
 			dir := t.TempDir()

@@ -1,4 +1,4 @@
-//go:build linux && (heavy || long || race)
+//go:build linux && (heavy || full || race)
 
 package faulttest
 

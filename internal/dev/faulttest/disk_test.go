@@ -1,4 +1,4 @@
-//go:build linux && (heavy || long || race)
+//go:build linux && (heavy || full || race)
 
 // Package faulttest runs nodes in real processes and on real file systems
 // that fail.

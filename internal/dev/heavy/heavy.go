@@ -3,11 +3,11 @@
 //
 //	go test ./...             skips the slowest tests
 //	go test -tags heavy ./... runs them, too, as .ci/run does
-//	go test -tags long ./...  uses more random schedules and longer loads, as make long does
+//	go test -tags full ./...  uses the full sizes, as make release-check does
 //
 // To link a test with a whole node takes two seconds, even if the test is then
 // skipped. A package that has hardly any fast tests therefore has the
-// constraint "heavy || long" on its test files.
+// constraint "heavy || full" on its test files.
 //
 // An environment variable would not do: go test reuses the result of an earlier
 // run if it does not notice that a variable has changed, and it does not notice
@@ -16,16 +16,15 @@ package heavy
 
 import "testing"
 
-// Choose returns the size of a test: full with the build tag long, and
-// otherwise small.
+// Choose returns the size of a test: small, unless it has the build tag full.
 func Choose[T any](small, full T) T {
-	if isLong {
+	if isFull {
 		return full
 	}
 	return small
 }
 
-// Only skips a test without the build tag heavy or long. It is for tests that
+// Only skips a test without the build tag heavy or full. It is for tests that
 // take many seconds and have no useful small form.
 func Only(t testing.TB) {
 	t.Helper()
@@ -34,12 +33,12 @@ func Only(t testing.TB) {
 	}
 }
 
-// OnlyLong skips a test without the build tag long. It is for tests that take a
+// OnlyFull skips a test without the build tag full. It is for tests that take a
 // minute, and that test our tools, or whose subject a faster test covers, too.
-func OnlyLong(t testing.TB) {
+func OnlyFull(t testing.TB) {
 	t.Helper()
-	if !isLong {
-		t.Skip("this test needs -tags long")
+	if !isFull {
+		t.Skip("this test needs -tags full")
 	}
 }
 

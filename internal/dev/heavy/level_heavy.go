@@ -1,8 +1,8 @@
-//go:build heavy && !long
+//go:build heavy && !full
 
 package heavy
 
 // Enabled reports whether the slowest tests run.
 const Enabled = true
 
-const isLong = false
+const isFull = false

@@ -3,6 +3,6 @@
 // It is a module of its own, so that applications do not depend on the
 // frameworks. The tests need Node.js for the JavaScript client.
 //
-//	make test-hosts  # gin, echo, chi, Kratos, fx, go-grpc-middleware, codecs
-//	make long-hosts  # also PocketBase, go-zero and Consul
+//	make test-hosts     # gin, echo, chi, Kratos, fx, go-grpc-middleware, codecs
+//	make release-hosts  # also PocketBase, go-zero and Consul
 package hosttest

@@ -1,4 +1,4 @@
-//go:build linux && (heavy || long)
+//go:build linux && (heavy || full)
 
 package proxytest
 

@@ -1,4 +1,4 @@
-//go:build linux && (heavy || long)
+//go:build linux && (heavy || full)
 
 // Package proxytest runs the configurations for proxies in
 // examples/standalone/deploy with the real programs. It replaces only what an

@@ -75,7 +75,7 @@ import _ "google.golang.org/genproto/googleapis/api/annotations"
 // TestInstall_Tidy adds the steps that download further modules or take long:
 // go mod tidy, a test with package chattest, and the demo.
 func TestInstall_Tidy(t *testing.T) {
-	heavy.OnlyLong(t)
+	heavy.OnlyFull(t)
 	host, env := newHost(t, goEnv(t, "GOPROXY"))
 	writeFile(t, filepath.Join(host, "host_test.go"), hostTest)
 	writeFile(t, filepath.Join(host, "annotations.go"), hostAnnotations)

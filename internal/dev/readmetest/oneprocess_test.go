@@ -155,7 +155,7 @@ func (s *shop) undoDeletion() {
 }
 
 func (s *shop) undoDeletionWithoutVolume() {
-	heavy.OnlyLong(s) // the process waits for the end of the command's lease
+	heavy.OnlyFull(s) // the process waits for the end of the command's lease
 	command := s.deleteByMistake()
 	s.stop(s.process)
 	assert.NoError(s, os.RemoveAll(filepath.Join(s.dir, "data")))

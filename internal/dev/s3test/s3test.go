@@ -1,9 +1,9 @@
 //go:build unix
 
 // Package s3test starts real S3 servers for a test: MinIO and rclone, and with
-// the build tag long also Garage and SeaweedFS. Such a test runs only with
+// the build tag full also Garage and SeaweedFS. Such a test runs only with
 // CHAT_S3=required, and then needs the programs in the PATH. .ci/run and make
-// long install them:
+// release-check install them:
 //
 //	PATH="$PWD/.bin/s3/bin:$PATH" CHAT_S3=required go test ./fsm/bucket/s3
 package s3test

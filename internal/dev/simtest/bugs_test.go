@@ -1,4 +1,4 @@
-//go:build heavy || long || race
+//go:build heavy || full || race
 
 package simtest
 
@@ -15,8 +15,10 @@ var bugs = flag.Bool("bugs", false, "run TestSimulation_FindsBugs, which compile
 // expects that TestSimulation finds them.
 func TestSimulation_FindsBugs(t *testing.T) {
 	if !*bugs {
-		t.Skip("run it with -bugs")
+		t.Skip(`run it with -bugs, as "make release-check" does`)
 	}
+	t.Setenv("CHAT_RANDOM_RUNS", "100")
+
 	const (
 		serverID = `return nodeID + "/" + instance`
 		probeOld = `running, err := m.probeServer(ctx, old)`
@@ -53,7 +55,7 @@ func TestSimulation_FindsBugs(t *testing.T) {
 		"a removed server returns":                            {edit("membership/join.go", isMarked, "if false {"), "operators", "is a server again"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			mutant.Expect(t, tt.edits, tt.violation, "-tags", "heavy", "-run", "TestSimulation$/"+tt.schedule, "-seeds", "100")
+			mutant.Expect(t, tt.edits, tt.violation, "-tags", "heavy", "-run", "TestSimulation$/"+tt.schedule)
 		})
 	}
 }

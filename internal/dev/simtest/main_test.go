@@ -1,4 +1,4 @@
-//go:build heavy || long || race
+//go:build heavy || full || race
 
 package simtest
 

@@ -1,4 +1,4 @@
-//go:build !race && (heavy || long)
+//go:build !race && (heavy || full)
 
 package simtest
 

@@ -1,4 +1,4 @@
-//go:build heavy || long || race
+//go:build heavy || full || race
 
 // Package simtest runs clusters of whole nodes through random schedules, in
 // fake time. The network fails, disks stall and fail, machines sleep or
@@ -10,12 +10,11 @@
 // A schedule follows from its seed, except for the order in which Go runs
 // goroutines. This repeats one of them, with its steps:
 //
-//	go test -tags heavy ./internal/dev/simtest -v \
-//		-run 'TestSimulation/faults' -firstseed 17 -seeds 1
+//	CHAT_RANDOM_SEED=17 go test -tags heavy ./internal/dev/simtest -v \
+//		-run 'TestSimulation/faults'
 package simtest
 
 import (
-	"flag"
 	"fmt"
 	"math/rand/v2"
 	"runtime/debug"
@@ -29,13 +28,9 @@ import (
 
 	"example.com/chat"
 	"example.com/chat/fsm/bucket/buckettest"
+	"example.com/chat/internal/dev/randomized"
 	"example.com/chat/membership/cluster"
 	"example.com/chat/rpc/chattest"
-)
-
-var (
-	seeds     = flag.Int("seeds", defaultSeeds, "number of random schedules of TestSimulation")
-	firstSeed = flag.Uint64("firstseed", 0, "seed of the first schedule")
 )
 
 // simulation is one run of a schedule.
@@ -95,6 +90,13 @@ var schedules = []struct {
 	{"backups", []int{3}, (*simulation).runBackups},
 }
 
+// regressions has the seeds that have found a fault, by schedule.
+var regressions = map[string][]uint64{
+	"faults":         {965},
+	"fleets":         {420741, 421094, 430128, 450188},
+	"bootstrapNodes": {1, 2},
+}
+
 // TestSimulation runs random schedules. At any time, no two nodes return
 // different messages under one sequence number, no linearizable read is stale,
 // and no living server is replaced. After the faults the cluster accepts
@@ -102,25 +104,17 @@ var schedules = []struct {
 // in the same order.
 func TestSimulation(t *testing.T) {
 	for i, schedule := range schedules {
-		n := *seeds
+		seeds := randomized.Seeds{Count: defaultSeeds, Regressions: regressions[schedule.name], Parallel: true}
 		if i > 4 {
-			n = (n + 4) / 5
+			seeds.Count = 1
 		}
 
 		t.Run(schedule.name, func(t *testing.T) {
-			hasFailed := t.Failed
-			for seed := *firstSeed; seed < *firstSeed+uint64(n); seed++ {
-				t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
-					t.Parallel()
-					if hasFailed() {
-						t.Skip("another seed has failed")
-					}
-
-					defer limitRealTime(t.Name()).Stop()
-					bootstrapNodes := schedule.bootstrapNodes[seed%uint64(len(schedule.bootstrapNodes))]
-					synctest.Test(t, func(t *testing.T) { simulate(t, seed, bootstrapNodes, schedule.name, schedule.run) })
-				})
-			}
+			randomized.Run(t, seeds, func(t *testing.T, seed uint64) {
+				defer limitRealTime(t.Name()).Stop()
+				bootstrapNodes := schedule.bootstrapNodes[seed%uint64(len(schedule.bootstrapNodes))]
+				synctest.Test(t, func(t *testing.T) { simulate(t, seed, bootstrapNodes, schedule.name, schedule.run) })
+			})
 		})
 	}
 }

@@ -15,6 +15,7 @@ import (
 
 	"golang.org/x/net/nettest"
 
+	"example.com/chat/internal/dev/randomized"
 	"example.com/chat/internal/dev/simnet"
 )
 
@@ -52,12 +53,12 @@ func (p *resumablePair) close() {
 
 // resetOften resets the connections between a and b at random times, until the
 // test ends.
-func resetOften(t *testing.T, n *simnet.Net, maxPause time.Duration) {
+func resetOften(t *testing.T, n *simnet.Net, rng *rand.Rand, maxPause time.Duration) {
 	var resetter sync.WaitGroup
 	t.Cleanup(resetter.Wait)
 	resetter.Go(func() {
 		for t.Context().Err() == nil {
-			time.Sleep(rand.N(maxPause))
+			time.Sleep(time.Duration(rng.Int64N(int64(maxPause))))
 			n.Reset("a", "b")
 		}
 	})
@@ -81,15 +82,16 @@ func TestResumableConn_Conformance(t *testing.T) {
 // network connection is reset.
 func TestResumableConn_Resets(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
+		rng := randomized.Rand(t)
 		p := newResumablePair(t, nil)
 		p.net.SetBandwidth("a", "b", 10_000_000)
-		resetOften(t, p.net, 400*time.Millisecond)
+		resetOften(t, p.net, rng, 400*time.Millisecond)
 
 		data := randomBytes(6 << 20)
 		go func() { _, _ = io.Copy(p.accepted, p.accepted) }() // ends with the test
 		go func() {
 			for rest := data; len(rest) > 0; {
-				size := 1 + rand.N(1<<rand.N(18))
+				size := 1 + rng.IntN(1<<rng.IntN(18))
 				n, err := p.dialed.Write(rest[:min(len(rest), size)])
 				if err != nil {
 					return // ReadFull fails, too

@@ -11,6 +11,8 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
+
+	"example.com/chat/internal/dev/randomized"
 )
 
 // generatedTypes are the types with generated code, as listed in
@@ -97,7 +99,7 @@ func checkUnmarshal(t *testing.T, b []byte, m proto.Message) {
 // to the same values. Otherwise, nodes with and without the generated code
 // would diverge.
 func TestEncoding_SameAsProtobuf(t *testing.T) {
-	r := rand.New(rand.NewPCG(1, 2))
+	r := randomized.Rand(t)
 	for _, kind := range generatedTypes {
 		t.Run(string(kind.ProtoReflect().Descriptor().Name()), func(t *testing.T) {
 			if _, ok := kind.(vtMessage); !ok {
@@ -127,7 +129,7 @@ func TestEncoding_SameAsProtobuf(t *testing.T) {
 // memory. It requires the results of proto.Unmarshal, errors included, and that
 // nothing of the previous entry remains.
 func TestUnmarshalEntry_Corrupt(t *testing.T) {
-	r := rand.New(rand.NewPCG(5, 6))
+	r := randomized.Rand(t)
 	got := new(Entry)
 	for range 10_000 {
 		m := &Entry{Format: 1, TimeMs: 1e12}

@@ -5,15 +5,16 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"math/rand/v2"
 	"testing"
+
+	"example.com/chat/internal/dev/randomized"
 )
 
 // TestCache: a reader at any index gets the value of that index or nothing. The
 // cache stays within its size, and keeps no value that was replaced.
 func TestCache(t *testing.T) {
 	const maxBytes = 3000
-	random := rand.New(rand.NewPCG(1, 2))
+	random := randomized.Rand(t)
 	c := New(maxBytes)
 	history := [][40][]byte{{}} // the values of all keys, by index
 	hits := 0
@@ -67,7 +68,7 @@ func TestCache(t *testing.T) {
 		}
 	}
 
-	if hits < 500 {
+	if randomized.IsFixed() && hits < 500 {
 		t.Errorf("only %d hits", hits)
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/json"
-	"flag"
 	"fmt"
 	"image"
 	"image/png"
@@ -27,6 +26,7 @@ import (
 	"example.com/chat"
 	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/dev/must"
+	"example.com/chat/internal/dev/randomized"
 	"example.com/chat/internal/state"
 	"example.com/chat/rpc/admin"
 	"example.com/chat/rpc/admin/exporter"
@@ -38,45 +38,41 @@ import (
 	"example.com/chat/rpc/client"
 )
 
-var seeds = flag.Uint64("seeds", heavy.Choose[uint64](4, 40), "number of random clusters in TestRoundTrip")
-
 // TestRoundTrip fills a cluster at random, exports it, and imports the file
 // twice into an empty one. Each user must see the same in both. The export
 // begins before the cleanup of the last erasures and expiries, and its pages are
 // so small that they end at each kind of place.
 func TestRoundTrip(t *testing.T) {
-	for seed := range *seeds {
-		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
-			state.SetTestExportCost(1 + int(seed*seed%50))
-			defer state.SetTestExportCost(0)
+	randomized.Run(t, randomized.Seeds{Count: heavy.Choose(4, 40)}, func(t *testing.T, seed uint64) {
+		state.SetTestExportCost(1 + int(seed*seed%50))
+		defer state.SetTestExportCost(0)
 
-			synctest.Test(t, func(t *testing.T) {
-				source := newCluster(t, 1)
-				g := newGenerator(t, source, seed)
-				for range 400 {
-					g.act()
-				}
+		synctest.Test(t, func(t *testing.T) {
+			source := newCluster(t, 1)
+			g := newGenerator(t, source, seed)
+			for range 400 {
+				g.act()
+			}
 
-				name := filepath.Join(t.TempDir(), "chat.jsonl")
-				must.Get(exporter.Export(t.Context(), source.Nodes[0].Admin(), name, exporter.Options{}))
-				target := newCluster(t, 1)
-				first := importFile(t, target, name)
-				second := importFile(t, target, name)
-				assert.Equal(t, importer.Summary{Rooms: first.Rooms, Existing: first.Added}, second)
+			name := filepath.Join(t.TempDir(), "chat.jsonl")
+			must.Get(exporter.Export(t.Context(), source.Nodes[0].Admin(), name, exporter.Options{}))
+			target := newCluster(t, 1)
+			first := importFile(t, target, name)
+			second := importFile(t, target, name)
+			assert.Equal(t, importer.Summary{Rooms: first.Rooms, Existing: first.Added}, second)
 
-				// No view has all fields, such as who has imposed a ban.
-				again := filepath.Join(t.TempDir(), "again.jsonl")
-				must.Get(exporter.Export(t.Context(), target.Nodes[0].Admin(), again, exporter.Options{}))
-				assert.Equal(t, readUsersAndMembers(name), readUsersAndMembers(again))
+			// No view has all fields, such as who has imposed a ban.
+			again := filepath.Join(t.TempDir(), "again.jsonl")
+			must.Get(exporter.Export(t.Context(), target.Nodes[0].Admin(), again, exporter.Options{}))
+			assert.Equal(t, readUsersAndMembers(name), readUsersAndMembers(again))
 
-				// The cleanup ends, and no further message expires.
-				time.Sleep(retention / 4)
-				for _, user := range g.users {
-					assert.Equal(t, describeView(t, source, user), describeView(t, target, user), "user %s", user)
-				}
-			})
+			// The cleanup ends, and no further message expires.
+			time.Sleep(retention / 4)
+			for _, user := range g.users {
+				assert.Equal(t, describeView(t, source, user), describeView(t, target, user), "user %s", user)
+			}
 		})
-	}
+	})
 }
 
 func newCluster(t *testing.T, nodes int) *chattest.Cluster {

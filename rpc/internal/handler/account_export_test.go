@@ -13,6 +13,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/internal/dev/randomized"
 	"example.com/chat/internal/state"
 	"example.com/chat/internal/state/fsmpb"
 	"example.com/chat/internal/state/statetest"
@@ -141,7 +142,7 @@ func (s storedRecords) describe(account uint64) (lines []string) {
 // has the same data as the stored records.
 func TestExport(t *testing.T) {
 	kinds := map[string]bool{}
-	for seed := range heavy.Choose[uint64](2, 40) {
+	randomized.Run(t, randomized.Seeds{Count: heavy.Choose(2, 40)}, func(t *testing.T, seed uint64) {
 		h := newTestHost(t, zap.NewNop())
 		g := statetest.NewGenerator(seed)
 		g.KeepAccounts = seed%2 == 0
@@ -178,12 +179,12 @@ func TestExport(t *testing.T) {
 
 			slices.Sort(got)
 			if want := slices.Sorted(slices.Values(stored.describe(account))); !slices.Equal(got, want) {
-				t.Fatalf("seed %d, account %d:\ngot  %v\nwant %v", seed, account, got, want)
+				t.Fatalf("account %d:\ngot  %v\nwant %v", account, got, want)
 			}
 		}
-	}
+	})
 
-	if want := new(chatpb.ExportRecord).ProtoReflect().Descriptor().Fields().Len(); len(kinds) != want {
+	if want := new(chatpb.ExportRecord).ProtoReflect().Descriptor().Fields().Len(); randomized.IsFixed() && len(kinds) != want {
 		t.Errorf("got records of the kinds %v, want all %d", kinds, want)
 	}
 }

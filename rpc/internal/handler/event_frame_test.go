@@ -15,6 +15,7 @@ import (
 
 	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/dev/must"
+	"example.com/chat/internal/dev/randomized"
 	"example.com/chat/internal/fanout"
 	"example.com/chat/internal/state"
 	"example.com/chat/rpc/chatpb"
@@ -73,17 +74,19 @@ func (w *watcher) find(text string) *chatpb.Event {
 // own frames. Each user must receive the same events in both runs.
 func TestFrames_SameEvents(t *testing.T) {
 	heavy.OrRace(t)
-	for seed := range heavy.Choose[uint64](4, 200) {
+	randomized.Run(t, randomized.Seeds{Count: heavy.Choose(4, 200)}, func(t *testing.T, seed uint64) {
 		alone := runRandomRooms(t, seed, false)
 		crowded := runRandomRooms(t, seed, true)
 
 		savedFrames := 0
 		for i := range alone {
-			assert.Equal(t, describeEvents(alone[i]), describeEvents(crowded[i]), "seed %d, user %d", seed, i)
+			assert.Equal(t, describeEvents(alone[i]), describeEvents(crowded[i]), "user %d", i)
 			savedFrames += alone[i].frames - crowded[i].frames
 		}
-		assert.True(t, savedFrames > 100, "seed %d: the pauses have saved only %d frames", seed, savedFrames)
-	}
+		if randomized.IsFixed() && savedFrames <= 100 {
+			t.Errorf("the pauses have saved only %d frames", savedFrames)
+		}
+	})
 }
 
 func describeEvents(w *watcher) (lines []string) {

@@ -3,7 +3,6 @@ package handler
 import (
 	"context"
 	"fmt"
-	"math/rand/v2"
 	"slices"
 	"strings"
 	"sync"
@@ -18,6 +17,7 @@ import (
 
 	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/internal/base/cursor"
+	"example.com/chat/internal/dev/randomized"
 	"example.com/chat/internal/state"
 	"example.com/chat/rpc/chatpb"
 )
@@ -111,6 +111,7 @@ func TestSubscribe_Omitted(t *testing.T) {
 // committed while a stream changes from stored to live events.
 func TestSubscribe_NoGapNoRepeat(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
+		rng := randomized.Rand(t)
 		const senders, each = 4, 60
 		h := newTestHost(t, zap.NewNop())
 		alice := h.newUser("alice")
@@ -123,7 +124,7 @@ func TestSubscribe_NoGapNoRepeat(t *testing.T) {
 			goroutines.Go(func() {
 				for j := range each {
 					h.sendMessage(alice, room, fmt.Sprintf("%d %d", i, j))
-					time.Sleep(time.Duration(rand.IntN(int(time.Millisecond))))
+					time.Sleep(time.Duration(rng.IntN(int(time.Millisecond))))
 				}
 			})
 		}
@@ -150,7 +151,7 @@ func TestSubscribe_NoGapNoRepeat(t *testing.T) {
 									return
 								}
 								next = m.Seq + 1
-								if n > 5 && rand.IntN(3) == 0 { // in the middle of a frame
+								if n > 5 && rng.IntN(3) == 0 { // in the middle of a frame
 									from = e.Cursor
 									n = 1000
 									break

@@ -14,6 +14,7 @@ import (
 
 	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/dev/must"
+	"example.com/chat/internal/dev/randomized"
 	"example.com/chat/internal/state"
 )
 
@@ -156,7 +157,7 @@ func (c *randomChat) indexSome() {
 // indexing. Between them, users edit, delete and hide messages, reply in
 // threads, block and ban each other, and hide histories, and messages expire.
 func TestSearch(t *testing.T) {
-	for seed := range heavy.Choose[uint64](2, 16) {
+	randomized.Run(t, randomized.Seeds{Count: heavy.Choose(2, 16)}, func(t *testing.T, seed uint64) {
 		s := newTestState(t)
 		c := &randomChat{testState: s, Rand: rand.New(rand.NewPCG(seed, 0)), lastSeq: map[uint64]uint64{s.lobby: 0}}
 		c.rooms = []uint64{s.lobby, s.createRoom("b"), s.createRoom("c")}
@@ -172,11 +173,11 @@ func TestSearch(t *testing.T) {
 				q, words, sender := c.newRandomQuery(v)
 				want := c.scanAll(v, q, words, sender)
 				if got := readAllPages(v, q, 1+c.IntN(1+len(want)/2)).found; !slices.Equal(got, want) {
-					t.Fatalf("seed %d, round %d, %q, %+v:\ngot  %v\nwant %v", seed, round, words, q, got, want)
+					t.Fatalf("round %d, %q, %+v:\ngot  %v\nwant %v", round, words, q, got, want)
 				}
 			}
 		}
-	}
+	})
 }
 
 // TestSearch_WorkLimit: a search through much data of any kind needs several
@@ -277,7 +278,8 @@ func TestSearch_HiddenHistory(t *testing.T) {
 		t.Errorf("got %d reads for a hidden word, and %d for an absent one", a.reads, b.reads)
 	}
 
-	number := func() uint64 { return []uint64{0, 1, room, thread, v.Applied(), math.MaxUint64}[rand.N(6)] }
+	rng := randomized.Rand(t)
+	number := func() uint64 { return []uint64{0, 1, room, thread, v.Applied(), math.MaxUint64}[rng.IntN(6)] }
 	for range 1000 {
 		from := Cursor{number(), number(), SortKey{state.Position{Index: number()}, number(), number(), number()}}
 		must.Get(ReadPage(v, s.newQuery("secret"), from, func(m state.Message) bool {

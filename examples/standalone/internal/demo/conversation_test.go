@@ -1,4 +1,4 @@
-//go:build heavy || long
+//go:build heavy || full
 
 package demo
 

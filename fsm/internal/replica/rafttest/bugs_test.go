@@ -13,11 +13,13 @@ var bugs = flag.Bool("bugs", false, "run TestConsensus_FindsBugs, which compiles
 // that TestConsensus notices. With -v, it prints the seed that each bug needed.
 func TestConsensus_FindsBugs(t *testing.T) {
 	if !*bugs {
-		t.Skip(`run it with -bugs, as "make long" does`)
+		t.Skip(`run it with -bugs, as "make release-check" does`)
 	}
+	t.Setenv("CHAT_RANDOM_RUNS", "20000")
+
 	for name, edits := range plantedBugs {
 		t.Run(name, func(t *testing.T) {
-			mutant.Expect(t, edits, `seed \d+ violates`, "-run", "TestConsensus$", "-seeds", "20000", "-timeout", "20m")
+			mutant.Expect(t, edits, `seed \d+ violates`, "-run", "TestConsensus$", "-timeout", "20m")
 		})
 	}
 }

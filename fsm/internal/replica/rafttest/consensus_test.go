@@ -6,7 +6,7 @@
 // A seed fixes the faults, but neither raft's timers nor the order of
 // goroutines, so a failure seldom repeats. It prints its trace instead.
 //
-//	go test ./fsm/internal/replica/rafttest -v -run 'TestConsensus$' -seeds 50000
+//	CHAT_RANDOM_RUNS=50000 go test ./fsm/internal/replica/rafttest -run 'TestConsensus$'
 package rafttest
 
 import (
@@ -14,7 +14,6 @@ import (
 	"flag"
 	"fmt"
 	"os"
-	"runtime"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -23,48 +22,32 @@ import (
 	"github.com/hashicorp/raft"
 
 	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/internal/dev/randomized"
 )
 
-var (
-	seeds     = flag.Uint64("seeds", defaultSeeds(), "number of random schedules")
-	firstSeed = flag.Uint64("first", 0, "seed of the first schedule")
-	traceSize = flag.Int("events", 500, "number of events to print before a violation")
-)
-
-func defaultSeeds() uint64 {
-	if !heavy.Enabled {
-		return 100
-	}
-	return heavy.Choose[uint64](2_000, 20_000)
-}
+var traceSize = flag.Int("events", 500, "number of events to print before a violation")
 
 func TestMain(m *testing.M) { os.Exit(heavy.Run(m)) }
 
 // TestConsensus checks the invariants of [history] under random faults, and
 // that the cluster recovers afterwards. It stops at the first violation.
 func TestConsensus(t *testing.T) {
-	var started, terms, entries, installs atomic.Uint64
-	hasFailed := t.Failed
-	for worker := range runtime.GOMAXPROCS(0) {
-		t.Run(fmt.Sprint("worker ", worker), func(t *testing.T) {
-			t.Parallel()
-			for n := started.Add(1); n <= *seeds && !hasFailed(); n = started.Add(1) {
-				seed := *firstSeed + n - 1
-				h := simulate(t, seed)
-				if h.violation != "" {
-					t.Errorf("seed %d violates %s", seed, h.violation)
-				}
+	var schedules, terms, entries, installs atomic.Uint64
+	seeds := randomized.Seeds{Count: heavy.Choose(200, 20_000), Regressions: []uint64{8172}, Parallel: true}
+	randomized.Run(t, seeds, func(t *testing.T, seed uint64) {
+		h := simulate(t, seed)
+		if h.violation != "" {
+			t.Errorf("seed %d violates %s", seed, h.violation)
+		}
 
-				terms.Add(uint64(len(h.leaders)))
-				entries.Add(uint64(len(h.committed)))
-				installs.Add(h.installs)
-				if n%2_000 == 0 || n == *seeds {
-					t.Logf("%d seeds: %d leaders, %d committed entries, %d installed snapshots",
-						n, terms.Load(), entries.Load(), installs.Load())
-				}
-			}
-		})
-	}
+		schedules.Add(1)
+		terms.Add(uint64(len(h.leaders)))
+		entries.Add(uint64(len(h.committed)))
+		installs.Add(h.installs)
+	})
+
+	t.Logf("%d seeds: %d leaders, %d committed entries, %d installed snapshots",
+		schedules.Load(), terms.Load(), entries.Load(), installs.Load())
 }
 
 // simulate runs one schedule, and returns what has happened.

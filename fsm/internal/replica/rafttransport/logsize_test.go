@@ -1,10 +1,11 @@
 package rafttransport
 
 import (
-	"math/rand/v2"
 	"testing"
 
 	"github.com/hashicorp/raft"
+
+	"example.com/chat/internal/dev/randomized"
 )
 
 func TestLogSize(t *testing.T) {
@@ -53,7 +54,7 @@ func TestLogSize_LongLog(t *testing.T) {
 	size := &LogSize{}
 	totals := make([]uint64, entries+1)
 	data := make([]byte, 256<<10)
-	random := rand.New(rand.NewPCG(1, 2))
+	random := randomized.Rand(t)
 	for i := uint64(1); i <= entries; i++ {
 		l := &raft.Log{Index: i, Data: data[:random.IntN(1<<(i/10_000%19))]}
 		size.add([]*raft.Log{l})

@@ -1,8 +1,8 @@
-//go:build long
+//go:build full
 
 package heavy
 
 // Enabled reports whether the slowest tests run.
 const Enabled = true
 
-const isLong = true
+const isFull = true
