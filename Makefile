@@ -11,6 +11,7 @@ PROTOC_GEN_GO_GRPC_VERSION = v1.6.2
 VTPROTOBUF_VERSION         = v0.6.1-0.20250313105119-ba97887b0a25
 
 GO  ?= go
+export GO
 BIN := $(CURDIR)/.bin
 APIDIFF := $(BIN)/apidiff-$(APIDIFF_VERSION)
 BUF := $(BIN)/buf-$(BUF_VERSION)
@@ -18,11 +19,17 @@ GOLANGCI_LINT := $(BIN)/golangci-lint-$(GOLANGCI_LINT_VERSION)
 GOTESTSUM := $(BIN)/gotestsum-$(GOTESTSUM_VERSION)
 GOVULNCHECK := $(BIN)/govulncheck-$(GOVULNCHECK_VERSION)
 
-.PHONY: all check format lint vulncheck test test-browser test-deploy test-hosts test-runtimes systems bench bench-peers race long long-test long-s3 long-race long-browser long-hosts long-runtimes long-windows soak fuzz generate lint-proto checkgenerate checkcompat checkapi baseline baseline-api client checkclient picture smoke sizes rename dist clean
+# A command that begins with this script fails if it selects no test.
+EXPECT_TESTS := $(CURDIR)/.ci/expect-tests
+
+.PHONY: all check format lint checktags vulncheck test test-browser test-deploy test-hosts test-runtimes race race-replica race-others smoke \
+	long long-seeds long-race long-fuzz long-browser long-bench long-modules long-builds \
+	release-check release-readme release-test release-race release-bugs release-s3 release-browser release-hosts release-runtimes release-windows \
+	bench soak fuzz generate lint-proto checkgenerate checkcompat checkapi baseline baseline-api client checkclient picture sizes rename dist clean
 
 all: check test
 
-check: format lint lint-proto checkgenerate checkcompat
+check: format lint checktags lint-proto checkgenerate checkcompat
 
 # format fails when a file is not formatted, and names it.
 format:
@@ -33,18 +40,24 @@ lint: $(GOLANGCI_LINT)
 	$(GOLANGCI_LINT) run --config .ci/golangci.yaml ./...
 	cd examples/mcp && $(GOLANGCI_LINT) run --config ../../.ci/golangci.yaml --disable forbidigo ./...
 
+# CI runs the tests with the tag heavy, which adds files to some packages. checktags compiles these packages without the tag. Go
+# warns about those that have no other files.
+checktags:
+	$(GO) list -test -export $$(git grep -l '^//go:build.*heavy' -- '*_test.go' | sed 's|/[^/]*$$|/...|; s|^|./|' | sort -u) > /dev/null
+
 # vulncheck fails when the code calls a function of Go or of a dependency that has a known vulnerability. It needs the
 # database at vuln.go.dev, which changes without a commit, so only the nightly workflow and the release run it.
 vulncheck: $(GOVULNCHECK)
 	$(GOVULNCHECK) ./...
 	cd examples/mcp && $(GOVULNCHECK) ./...
+	cd examples/bench && $(GOVULNCHECK) $(BENCH_WITHOUT_PEERS)
 
 test:
 	$(GO) test ./...
 
 # These two suites depend on the timing of a browser and of other programs, so a test that fails gets one retry, and the
 # summary names it. No other target retries: a data race or a bad schedule often shows only once.
-RETRY_ONCE = $(GOTESTSUM) --rerun-fails=1 --rerun-fails-run-root-test --packages=./... -- -count=1 -timeout=20m
+RETRY_ONCE = $(EXPECT_TESTS) $(GOTESTSUM) --rerun-fails=1 --rerun-fails-run-root-test --packages=./... -- -vet=off -count=1 -timeout=20m
 test-browser: $(GOTESTSUM)
 	cd internal/dev/browsertest && $(RETRY_ONCE)
 
@@ -53,98 +66,139 @@ test-deploy: $(GOTESTSUM)
 
 # test-hosts runs chat inside real frameworks, and needs Node.js. Its tests mostly wait, so several run at a time. Consul
 # demands a newer patch release of Go than the main module does.
-HOSTS = GOTOOLCHAIN=auto $(GO) -C internal/dev/hosttest test -count=1 -parallel 6
+HOSTS = GOTOOLCHAIN=auto $(EXPECT_TESTS) $(GO) -C internal/dev/hosttest test -vet=off -count=1 -parallel 6
 test-hosts:
 	$(HOSTS)
 
-long-hosts:
-	$(HOSTS) -tags long
-
-# test-runtimes runs the packed npm package in the oldest and the newest supported Node.js, and long-runtimes in the other
-# runtimes. They need npm and micromamba, and long-runtimes needs chromium.
+# test-runtimes runs the packed npm package in the oldest and the newest supported Node.js, and release-runtimes in the other
+# runtimes. They need npm and micromamba, and release-runtimes needs chromium.
 test-runtimes: RUNTIMES = node20 node26
-long-runtimes: RUNTIMES = node22 node24 deno bun workerd react-native chromium
-test-runtimes long-runtimes:
+release-runtimes: RUNTIMES = node22 node24 deno bun workerd react-native chromium
+test-runtimes release-runtimes:
 	.ci/install-runtimes $(filter-out chromium,$(RUNTIMES))
 	$(GO) build -o $(BIN)/standalone ./examples/standalone
 	node rpc/web/js/test/runtimes/run.mjs $(BIN)/standalone $(RUNTIMES)
 
-# bench runs each benchmark once, so that none rots; go test -bench . ./internal/state and the like measure.
-bench:
-	$(GO) test -run '^$$' -bench . -benchtime 1x ./...
-
-# bench-peers vets the benchmark's drivers for NATS, etcd and centrifuge. They are a module of their own, which ./... does not
-# include, and take minutes to compile. After an upgrade in go.mod, that module may need go mod tidy, too.
-bench-peers:
-	$(GO) -C examples/bench/peers vet ./...
-
-# systems builds all packages for the other supported systems.
-systems:
-	GOOS=darwin GOARCH=arm64 $(GO) build ./...
-	GOOS=windows GOARCH=amd64 $(GO) build ./...
-
-# The race detector makes tests several times slower. So race runs the tests of the packages that share the most between
-# goroutines, and long-race runs all. With more than one processor, the race detector of Go 1.26 crashes when two timers of
-# a synctest bubble fire at the same time (golang/go#78156).
-RACE = $(GO) test -race -cpu 1 -timeout 1h
-# These tests of the replica move megabytes or start hundreds of nodes, so only long-race runs them.
+# The race detector makes tests six times slower. So race runs the tests of the packages that share the most between goroutines,
+# long-race a quarter of all tests, and release-race all of them. With more than one processor, the race detector of Go 1.26 crashes
+# when two timers of a synctest bubble fire at the same time (golang/go#78156). lint has the checks of vet.
+RACE = CGO_ENABLED=1 $(EXPECT_TESTS) $(GO) test -vet=off -race -cpu 1 -timeout 3h
+# These tests of the replica move megabytes or start hundreds of nodes, so race leaves them out.
 SLOW_WITH_RACE = ^Test(Transfer_.*|Power_.*|Replica_Log.*|Cleanup_FasterThanSenders|DiskFault|Rot|Stability|Failover.*)$$
 race:
+	$(MAKE) -j 2 --output-sync race-replica race-others # the replica alone would leave a CPU idle for minutes
+
+race-replica:
 	$(RACE) -skip '$(SLOW_WITH_RACE)' ./fsm/internal/replica
+
+race-others:
 	$(RACE) ./rpc/client ./rpc/web ./rpc/chattest ./rpc/internal/handler ./rpc/internal/presence ./rpc/internal/guard ./membership \
 		./internal/peer ./internal/peer/tunnel ./fsm/internal/replica/rafttransport ./internal/fanout ./internal/base/connlimit ./internal/base/limit \
 		./internal/base/grpcdial ./fsm/internal/replica/admission ./fsm/internal/replica/clock ./fsm/internal/maintenance ./rpc/internal/operator ./fsm/internal/fencing ./fsm/bucket/...
 
-# long has the tests that seldom find a defect, or take too long for CI. A workflow runs it every night.
-long: long-test long-s3 long-race long-browser long-hosts long-runtimes long-windows bench bench-peers sizes fuzz
+# long looks for new faults each night, and should take at most an hour on two cores. It needs npm and Debian's chromium.
+long: long-seeds long-race long-fuzz long-browser long-bench long-modules long-builds
 
-long-test:
-	$(GO) test -tags long -timeout 3h ./...
-	$(GO) test ./fsm/internal/fencing -run TestLease_Random -seeds 1000 -timeout 1h
-	$(GO) test -tags heavy ./internal/dev/simtest -run TestSimulation_FindsBugs -bugs -timeout 1h
-	$(GO) test ./fsm/internal/replica/rafttest -v -run TestConsensus_FindsBugs -bugs -timeout 1h
+# With the settings of .ci/run, these targets share its compiled packages.
+long-%: export GOFLAGS := $(shell $(GO) env GOFLAGS) -trimpath
+long-%: export CGO_ENABLED = 0
 
-# long-s3 runs the contract of a bucket and the disaster test on four real S3 servers, of which CI has two, and a short soak
+# long-seeds runs all randomized tests with the seeds of today, or with those from SEED on.
+long-seeds:
+	CHAT_BROWSER=required .ci/randomized $(SEED)
+
+# long-race includes the slow tests that kill leaders, drain nodes and restore backups. All tests would take the whole hour.
+TESTS_OF_TONIGHT = git grep -ohE '^func (Test|Example|Fuzz)[A-Za-z0-9_]*' -- '*_test.go' | cut -d ' ' -f 2 | sort -u | .ci/tonight 4
+long-race:
+	$(RACE) -tags heavy -run "^($$($(TESTS_OF_TONIGHT) | paste -sd '|' -))\$$" ./...
+
+long-fuzz:
+	.ci/fuzz $(FUZZTIME) 7
+
+# long-browser has no retry, so it fails for the flaky tests that test-browser lets pass.
+BROWSER = CHAT_BROWSER=required $(EXPECT_TESTS) $(GO) -C internal/dev/browsertest test -vet=off -count=1 -timeout 1h
+long-browser: client
+	$(BROWSER) ./...
+
+# long-bench checks the benchmark, which is a module of its own. Its drivers for other systems take minutes to compile.
+BENCH_WITHOUT_PEERS = . ./chat ./internal/...
+long-bench: $(GOLANGCI_LINT)
+	$(GO) -C examples/bench mod tidy -diff
+	cd examples/bench && $(GOLANGCI_LINT) run --config ../../.ci/golangci.yaml --disable forbidigo ./...
+	$(EXPECT_TESTS) $(GO) -C examples/bench test -vet=off -count=1 -timeout 1h $(BENCH_WITHOUT_PEERS)
+
+# long-modules vets all files of each nested module, and so notices one that no longer builds. After an upgrade in go.mod, such a
+# module may need go mod tidy.
+long-modules:
+	for file in $$(git ls-files '*/go.mod'); do GOTOOLCHAIN=auto $(GO) -C $$(dirname $$file) vet -tags full ./... || exit; done
+
+# long-builds builds all packages for the other supported systems, and runs the demo with cgo. Applications have cgo by
+# default, and Pebble then manages its memory differently.
+long-builds:
+	GOOS=darwin GOARCH=arm64 $(GO) build ./...
+	GOOS=darwin GOARCH=arm64 $(GO) -C examples/bench build $(BENCH_WITHOUT_PEERS)
+	GOOS=windows GOARCH=amd64 $(GO) build ./...
+	CGO_ENABLED=1 $(GO) run ./examples/standalone --smoke
+
+# release-check has all checks that .ci/run and long leave out, and takes hours. Run it before a tag; a workflow runs it each week.
+release-check: release-readme release-test release-race release-bugs release-s3 release-browser release-hosts release-runtimes release-windows \
+	bench sizes fuzz
+
+# release-readme runs the README's command without the tag and the servers that CI adds.
+release-readme:
+	CGO_ENABLED=0 $(EXPECT_TESTS) $(GO) test -vet=off ./...
+
+release-test:
+	$(EXPECT_TESTS) $(GO) test -tags full -timeout 3h ./...
+
+release-race:
+	$(RACE) -tags heavy ./...
+	cd examples/bench && $(RACE) $(BENCH_WITHOUT_PEERS)
+
+# release-bugs plants bugs in the library, and expects that the simulators find them.
+release-bugs:
+	$(EXPECT_TESTS) $(GO) test -tags heavy ./internal/dev/simtest -run TestSimulation_FindsBugs -bugs -timeout 2h
+	$(EXPECT_TESTS) $(GO) test ./fsm/internal/replica/rafttest -v -run TestConsensus_FindsBugs -bugs -timeout 2h
+
+# release-s3 runs the contract of a bucket and the disaster test on four real S3 servers, of which CI has two, and a short soak
 # test. It needs micromamba.
-TEST_WITH_S3 = PATH="$(BIN)/s3/bin:$$PATH" CHAT_S3=required $(GO) test -tags long -count=1
-long-s3:
+TEST_WITH_S3 = PATH="$(BIN)/s3/bin:$$PATH" CHAT_S3=required $(EXPECT_TESTS) $(GO) test -tags full -count=1
+release-s3:
 	.ci/install-s3 minio rclone garage weed
 	$(TEST_WITH_S3) -timeout 1h -run '^Test(Servers|Disaster|Soak)$$' ./fsm/bucket/s3 ./examples/standalone ./examples/internal/soaktest
+
+# release-browser adds Firefox, WebKit and further frameworks. It needs npm, and Debian's chromium, firefox-esr, webkit2gtk-driver,
+# xvfb and xauth.
+release-browser: client
+	$(BROWSER) -tags full ./...
+
+release-hosts:
+	$(HOSTS) -tags full
+
+# release-windows runs the tests and the demo as Windows programs. It needs Debian's wine, wine64 and binutils-mingw-w64-x86-64.
+# It leaves out the packages whose tests start the go command, and what Wine 8 lacks and Windows has: symbolic links, and a
+# rename onto an open file.
+NOT_IN_WINE = ^TestDir_LinkLeavesBucket$$|^TestRecover_SymbolicLink$$|^TestDir$$/^Concurrent$$
+WINE = GOOS=windows GOARCH=amd64 WINEPREFIX=$(BIN)/wine
+release-windows:
+	$(WINE) $(GO) run -exec $(CURDIR)/.ci/wine ./examples/standalone --smoke
+	$(WINE) $(EXPECT_TESTS) $(GO) test -exec $(CURDIR)/.ci/wine -timeout 30m -skip '$(NOT_IN_WINE)' \
+		$$($(WINE) $(GO) list ./... | grep -vE '/(archtest|readmetest)$$')
+
+# bench runs each benchmark once, so that none rots; go test -bench . ./internal/state and the like measure.
+bench:
+	$(EXPECT_TESTS) $(GO) test -run '^$$' -bench . -benchtime 1x ./...
+
+# fuzz runs each fuzz target for FUZZTIME.
+FUZZTIME ?= 30s
+fuzz:
+	.ci/fuzz $(FUZZTIME)
 
 # soak runs all features together while a node fails each minute, and draws the chart of the reference. It needs micromamba.
 SOAK ?= 1h
 soak:
 	.ci/install-s3 minio
 	$(TEST_WITH_S3) -timeout 0 -v ./examples/internal/soaktest -duration $(SOAK) -chart $(CURDIR)/examples/docs/pictures/soak.svg
-
-# long-race includes the slow tests that kill leaders, drain nodes and restore backups.
-long-race:
-	$(RACE) -tags heavy -timeout 3h ./...
-
-# long-browser has no retry, so it fails for the flaky tests that test-browser lets pass. It needs npm, and Debian's chromium,
-# firefox-esr, webkit2gtk-driver, xvfb and xauth.
-long-browser: client
-	CHAT_BROWSER=required $(GO) -C internal/dev/browsertest test -tags long -count=1 -timeout 30m ./...
-
-# long-windows runs the tests and the demo as Windows programs. It needs Debian's wine, wine64 and binutils-mingw-w64-x86-64.
-# It leaves out the packages whose tests start the go command, and what Wine 8 lacks and Windows has: symbolic links, and a
-# rename onto an open file.
-NOT_IN_WINE = ^TestDir_LinkLeavesBucket$$|^TestRecover_SymbolicLink$$|^TestDir$$/^Concurrent$$
-WINE = GOOS=windows GOARCH=amd64 WINEPREFIX=$(BIN)/wine
-long-windows:
-	$(WINE) $(GO) run -exec $(CURDIR)/.ci/wine ./examples/standalone --smoke
-	$(WINE) $(GO) test -exec $(CURDIR)/.ci/wine -timeout 30m -skip '$(NOT_IN_WINE)' \
-		$$($(WINE) $(GO) list ./... | grep -vE '/(archtest|readmetest)$$')
-
-# fuzz runs each fuzz target for FUZZTIME. An input that fails is written to testdata/fuzz of its package; commit it with the fix.
-# Go 1.26 sometimes reports the end of FUZZTIME as a failure, with a line that no test prints (golang/go#75804).
-FUZZTIME ?= 30s
-fuzz:
-	@git grep -o '^func Fuzz[A-Za-z0-9_]*' -- '*_test.go' | while IFS=': ' read -r file _ name; do \
-		echo "== $$name"; \
-		out=$$($(GO) test "./$$(dirname $$file)" -run '^$$' -fuzz "^$$name$$" -fuzztime $(FUZZTIME) 2>&1); failed=$$?; printf '%s\n' "$$out"; \
-		[ $$failed = 0 ] || printf '%s\n' "$$out" | grep -qx '    context deadline exceeded' || exit 1; \
-	done
 
 # generate makes the code of the schemas and the OpenAPI document anew.
 generate: $(BUF) $(BIN)/protoc-gen-go $(BIN)/protoc-gen-go-grpc $(BIN)/protoc-gen-go-vtproto $(BIN)/protoc-gen-openapiv2

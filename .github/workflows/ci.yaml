@@ -10,7 +10,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        stage: [check, test, heavy, race, hosts, browser] # all stages of .ci/run except setup
+        stage: [check, test, race, hosts, browser] # all stages of .ci/run except setup
     runs-on: ubuntu-latest
     timeout-minutes: 45 # a stage may begin with an empty build cache
     steps:

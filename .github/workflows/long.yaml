@@ -8,17 +8,13 @@ permissions:
 jobs:
   long:
     runs-on: ubuntu-latest
-    timeout-minutes: 180
+    timeout-minutes: 180 # an empty build cache or a slow runner must not fail it
     steps:
       - uses: actions/checkout@v4
       - uses: actions/setup-go@v5
         with:
           go-version-file: go.mod
-      - uses: mamba-org/setup-micromamba@v2 # for the S3 servers and Node.js
-      - run: sudo add-apt-repository -y ppa:mozillateam/ppa && sudo apt-get install -y firefox-esr webkit2gtk-driver xvfb
-      - run: sudo apt-get install -y wine wine64 binutils-mingw-w64-x86-64
-      # The runner's image has chromium and npm. --assume-old leaves long-race to the next job.
-      - run: make --keep-going --assume-old=long-race long
+      - run: make --keep-going long # the runner's image has chromium and npm
       - name: Keep the inputs that a fuzz target has found
         if: failure()
         uses: actions/upload-artifact@v4
@@ -26,15 +22,6 @@ jobs:
           name: fuzz-inputs
           path: "**/testdata/fuzz"
           if-no-files-found: ignore
-  race:
-    runs-on: ubuntu-latest
-    timeout-minutes: 240
-    steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-go@v5
-        with:
-          go-version-file: go.mod
-      - run: make long-race
   vulnerabilities:
     runs-on: ubuntu-latest
     timeout-minutes: 20

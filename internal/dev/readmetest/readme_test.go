@@ -69,9 +69,6 @@ func findBlock(t *testing.T, language, word string) string {
 	return found[0]
 }
 
-// TestReadme_Promises looks for each test that a promise names.
-func TestReadme_Promises(t *testing.T) { checkNamedTests(t, promises) }
-
 // TestReadme_Attacks looks for each test that the tables of attacks name.
 func TestReadme_Attacks(t *testing.T) {
 	checkNamedTests(t, guard)

@@ -1,5 +1,5 @@
 // These tests imitate the few traits of React Native that the client has to
-// work around. make long-runtimes runs React Native's own code.
+// work around. make release-runtimes runs React Native's own code.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Client } from "../client/api/client.ts";

@@ -1,6 +1,6 @@
 // This program installs the packed npm package in an empty project, and runs
 // tour.mjs there in each given runtime, against a real node. Run it with make
-// test-runtimes or make long-runtimes, which install the runtimes.
+// test-runtimes or make release-runtimes, which install the runtimes.
 //
 //	node run.mjs STANDALONE RUNTIME...
 import { execFileSync, spawn } from "node:child_process";
