@@ -42,6 +42,14 @@ func TestDrafts(t *testing.T) {
 	tab.run(`$("chat-composer").reply(ui.session.mirror.get(%q).messages[0])`, room.ID)
 	tab.paste(`[new File(["plan"], "plan.txt")]`)
 	tab.sees(".upload small", "1 kB")
+
+	// While another tab sends a draft, no text names its file for a moment.
+	tab.run(`await new Promise((resolve) => {
+	  const { storage, files } = ui.session, { keys } = storage;
+	  storage.keys = () => ((storage.keys = keys), resolve(), []);
+	  files.removeUnusedSoon();
+	})`)
+
 	tab.run(`$("chat-room").setAttribute("room", %q)`, other.ID)
 	tab.hasTyped("")
 	tab.write(composerField, "a note")

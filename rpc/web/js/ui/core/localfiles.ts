@@ -36,6 +36,7 @@ export class LocalFiles {
   #texts: Store;
   #signal: AbortSignal;
   #known = new Set<string>(); // the URIs that may have to be removed
+  #wereUnused = new Set<string>(); // at the last check
   #timer?: ReturnType<typeof setTimeout>;
 
   constructor(user: string, texts: Store, signal: AbortSignal) {
@@ -86,17 +87,26 @@ export class LocalFiles {
     if (this.#known.size) this.#timer ??= setTimeout(() => this.#removeUnused(), settleTime);
   }
 
+  /**
+   * A tab that sends a draft first removes its text, and then stores the message.
+   * Other tabs see the moment in between, in which no text names the file. So a
+   * file is removed only if it is unused at two checks in a row.
+   */
   #removeUnused() {
     this.#timer = undefined;
     if (this.#signal.aborted) return;
 
     const texts = this.#texts.keys().map((key) => this.#texts.getItem(key));
     const unused = [...this.#known].filter((uri) => !texts.some((text) => text?.includes(uri)));
-    for (const uri of unused) {
+    const removed = unused.filter((uri) => this.#wereUnused.has(uri));
+    this.#wereUnused = new Set(unused);
+
+    for (const uri of removed) {
       this.#known.delete(uri);
       added.delete(uri);
     }
-    if (unused.length) void this.#use((store) => delMany(unused, store));
+    if (removed.length) void this.#use((store) => delMany(removed, store));
+    if (unused.length) this.removeUnusedSoon();
   }
 
   #store(uri: string) {
@@ -112,7 +122,10 @@ export class LocalFiles {
 
   /** The tab that has added a file may close before the file is unused. */
   #followOtherTab({ newValue }: StorageEvent) {
-    for (const uri of newValue?.match(uris) ?? []) this.#known.add(uri);
+    for (const uri of newValue?.match(uris) ?? []) {
+      this.#known.add(uri);
+      this.#wereUnused.delete(uri);
+    }
     this.removeUnusedSoon();
   }
 
