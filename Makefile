@@ -108,9 +108,10 @@ long-seeds:
 	CHAT_BROWSER=required .ci/randomized $(SEED)
 
 # long-race includes the slow tests that kill leaders, drain nodes and restore backups. All tests would take the whole hour.
+# internal/e2e takes longest, and so begins first.
 TESTS_OF_TONIGHT = git grep -ohE '^func (Test|Example|Fuzz)[A-Za-z0-9_]*' -- '*_test.go' | cut -d ' ' -f 2 | sort -u | .ci/tonight 4
 long-race:
-	$(RACE) -tags heavy -run "^($$($(TESTS_OF_TONIGHT) | paste -sd '|' -))\$$" ./...
+	$(RACE) -tags heavy -run "^($$($(TESTS_OF_TONIGHT) | paste -sd '|' -))\$$" ./internal/e2e ./...
 
 long-fuzz:
 	.ci/fuzz $(FUZZTIME) 7
