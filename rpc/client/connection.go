@@ -171,6 +171,16 @@ func (l *endpointList) leaveIfUselessLocked(ep *endpoint) {
 	}
 }
 
+// reconnectLocked begins to replace an open connection that has become useless,
+// without waiting for the next call.
+func (l *endpointList) reconnectLocked(ep *endpoint) {
+	l.leaveIfUselessLocked(ep)
+	if conn, err := l.acquireLocked(ep); err == nil { // otherwise the next call reports it
+		conn.calls--
+		conn.Connect()
+	}
+}
+
 // allowReplacementLocked reports whether the endpoint may replace a connection
 // now, and counts the replacement if so; see replaceBurst.
 func (ep *endpoint) allowReplacementLocked() bool {

@@ -12,15 +12,17 @@ import (
 )
 
 const (
-	// discoveryInterval is the mean time between two requests for the nodes of
-	// the cluster while no node fails.
-	discoveryInterval = 10 * time.Minute
+	// discoveryInterval is the mean pause between two requests for the nodes of
+	// the cluster while no node fails. With its jitter and minDiscoveryBackoff,
+	// the requests are 5 to 13 seconds apart. A deployment can replace a node
+	// every 20 seconds.
+	discoveryInterval = 8 * time.Second
 
 	// minDiscoveryBackoff is the time between two requests after a node has
 	// failed. While no node is ready, the backoff doubles up to
 	// maxDiscoveryBackoff.
 	minDiscoveryBackoff = time.Second
-	maxDiscoveryBackoff = time.Minute
+	maxDiscoveryBackoff = discoveryInterval
 )
 
 // discoverNodes keeps the endpoints up to date until the client is closed, so

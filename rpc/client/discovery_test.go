@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"fmt"
+	"net"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -198,8 +199,60 @@ func sameElements(a, b []string) bool {
 	return slices.Equal(slices.Sorted(slices.Values(a)), slices.Sorted(slices.Values(b)))
 }
 
-// A client without calls requests the nodes rarely, and finds those that have
-// replaced the others.
+// A client that has a name of the cluster is back after one timeout when all five
+// nodes have been replaced at once. It needs a second timeout if the connection
+// of the name has vanished, too.
+func TestDiscovery_NameFirst(t *testing.T) {
+	for preferred, timeouts := range map[string]time.Duration{"n2:1": 1, "chat:1": 2} {
+		t.Run(preferred, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := &replaceableCluster{fakeCluster: newFakeCluster(t)}
+				var target atomic.Pointer[replaceableNode]
+				for range 5 {
+					target.Store(c.addNode())
+				}
+				dial := func(ctx context.Context, addr string) (net.Conn, error) {
+					if addr == "chat:1" {
+						addr = target.Load().addr
+					}
+					return c.net.Dialer("client")(ctx, addr)
+				}
+
+				cl, err := Dial(t.Context(), []string{"chat:1"}, WithDialer(dial), WithToken("chs_token"))
+				assert.NoError(t, err)
+				defer func() { assert.NoError(t, cl.Close()) }()
+				send := func() {
+					_, err := cl.Send(t.Context(), ToRoom("r1"), Draft{Text: "x"})
+					assert.NoError(t, err)
+				}
+				assert.NoError(t, cl.Prefer(preferred))
+				send()
+
+				target.Store(c.addNode())
+				for range 5 {
+					c.net.Cut("client", c.removeNode(0, chaterr.ErrClosed).addr)
+				}
+				assert.Equal(t, timeouts*responseTimeout, elapsed(send))
+			})
+		})
+	}
+}
+
+// A client learns of each new node within 15 seconds.
+func TestDiscovery_NewNode(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := &replaceableCluster{fakeCluster: newFakeCluster(t)}
+		cl := c.newClient(c.addNode().fakeNode)
+		for range 30 {
+			n := c.addNode()
+			time.Sleep(15 * time.Second)
+			assert.SliceContains(t, cl.Endpoints(), n.addr)
+		}
+	})
+}
+
+// A client without calls requests the nodes at a limited rate, and forgets those
+// that were replaced.
 func TestDiscovery_IdleClient(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newFakeCluster(t)
@@ -210,13 +263,13 @@ func TestDiscovery_IdleClient(t *testing.T) {
 		}
 		cl := c.newClient(n)
 
-		time.Sleep(24 * time.Hour)
+		time.Sleep(time.Hour)
 		count := int(requests.Load())
 		if got, want := cl.Endpoints(), []string{"n1:1", fmt.Sprintf("x%d:1", count)}; !slices.Equal(got, want) {
 			t.Errorf("the client knows %q, want %q", got, want)
 		}
-		if want := int(24 * time.Hour / discoveryInterval); count < want/2 || count > 2*want {
-			t.Errorf("%d requests in a day, want about %d", count, want)
+		if want := int(time.Hour / discoveryInterval); count < want/2 || count > 2*want {
+			t.Errorf("%d requests in an hour, want about %d", count, want)
 		}
 	})
 }
@@ -233,12 +286,12 @@ func TestDiscovery_LimitedRate(t *testing.T) {
 		options   []Option
 		low, high int32 // limits for the requests to three nodes in ten minutes
 	}{
-		"no node is ready":    {func(context.Context) (*chatpb.GetStatusResponse, error) { return notReady, nil }, nil, 3 * 10, 3 * 20},
-		"no node answers":     {func(ctx context.Context) (*chatpb.GetStatusResponse, error) { return nil, waitDone(ctx) }, nil, 3 * 10, 3 * 20},
-		"all nodes are ready": {func(context.Context) (*chatpb.GetStatusResponse, error) { return ready, nil }, nil, 1, 5},
+		"no node is ready":    {func(context.Context) (*chatpb.GetStatusResponse, error) { return notReady, nil }, nil, 3 * 40, 3 * 80},
+		"no node answers":     {func(ctx context.Context) (*chatpb.GetStatusResponse, error) { return nil, waitDone(ctx) }, nil, 3 * 40, 3 * 80},
+		"all nodes are ready": {func(context.Context) (*chatpb.GetStatusResponse, error) { return ready, nil }, nil, 45, 120},
 		"the host rejects": {func(context.Context) (*chatpb.GetStatusResponse, error) {
 			return nil, status.Error(codes.PermissionDenied, "an interceptor of the host")
-		}, nil, 1, 3 * 5},
+		}, nil, 45, 3 * 120},
 		"without discovery": {func(context.Context) (*chatpb.GetStatusResponse, error) { return ready, nil }, []Option{WithoutDiscovery()}, 0, 0},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -74,7 +74,14 @@ func (s *Service) isFullUserCall(ctx context.Context, method string) (isFullUser
 		if err != nil || s.options.Freshness() == Replaying {
 			return err
 		}
-		session, _, err := s.readSession(hash)
+
+		// An idle client asks every ten seconds, which is no use of its session.
+		// A renewal could also bring the time of a wrong clock into the log.
+		var session state.Actor
+		err = s.withView(func(v *state.View) (err error) {
+			session, _, err = v.Session(hash)
+			return err
+		})
 		isFullUser = session.Session != 0 && !s.isGuest(session.Account)
 		return err
 	})
