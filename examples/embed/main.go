@@ -198,8 +198,8 @@ func (s *shop) newServer(opts ...grpc.ServerOption) *grpc.Server {
 }
 
 // shutdown stops the servers and the node. Orders and answers in progress have
-// 20 seconds to finish. GracefulStop would wait for the event streams, so
-// [chat.Node.Drain] comes before it, and moves users to other nodes.
+// 20 seconds to finish. [chat.Node.Drain] comes first, and moves the users and
+// the vote to other nodes.
 func shutdown(node *chat.Node, site *http.Server, server *grpc.Server) error {
 	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
 	defer cancel()

@@ -135,7 +135,7 @@ func runNode(ctx context.Context, f flags, out, log io.Writer) error {
 	if f.leave && err == nil {
 		leave(node, o.DataDir, out)
 	}
-	closeErr := node.Close()
+	closeErr := node.Close() // drains the node before it stops the server of Serve
 	return cmp.Or(err, closeErr)
 }
 

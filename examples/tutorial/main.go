@@ -16,7 +16,7 @@ import (
 
 func main() {
 	options := chat.Options{
-		NodeID:          os.Getenv("NODE"), // unique and permanent
+		NodeID:          os.Getenv("NODE"), // unique, and stays with its DataDir
 		DataDir:         "data/" + os.Getenv("NODE"),
 		Advertise:       "http://" + os.Getenv("ADDRESS") + "/chat/",
 		Seeds:           []string{"http://localhost:8001/chat/", "http://localhost:8002/chat/", "http://localhost:8003/chat/"},
@@ -58,6 +58,9 @@ func main() {
 	<-stopping.Done()
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 	defer cancel()
+	if err := node.Drain(ctx); err != nil { // first, because an open request delays Shutdown
+		log.Print(err)
+	}
 	if err := site.Shutdown(ctx); err != nil {
 		log.Print(err)
 	}

@@ -31,7 +31,7 @@ import (
 )
 
 func main() {
-	id := flag.String("id", "n1", "the unique and permanent name of this node")
+	id := flag.String("id", "n1", "the unique name of this node")
 	addr := flag.String("addr", "localhost:9001", "the host:port for clients and for the other nodes")
 	flag.Parse()
 

@@ -3,9 +3,14 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"log"
 	"net/http"
+	"os"
+	"os/signal"
+	"syscall"
+	"time"
 
 	"example.com/chat"
 )
@@ -25,7 +30,29 @@ func main() {
 	mux := http.NewServeMux()
 	mux.Handle("/chat/", node.Handler("/chat/"))
 
-	log.Print("open http://localhost:8080/chat/")
-	err = http.ListenAndServe("localhost:8080", mux)
-	log.Fatal(errors.Join(err, node.Close()))
+	site := &http.Server{Addr: "localhost:8080", Handler: mux}
+	stopping, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	go func() {
+		log.Print("open http://localhost:8080/chat/")
+		if err := site.ListenAndServe(); !errors.Is(err, http.ErrServerClosed) {
+			log.Fatal(err)
+		}
+	}()
+
+	<-stopping.Done()
+	stop()
+	if err := shutDown(node, site); err != nil {
+		log.Fatal(err)
+	}
+}
+
+// shutDown drains the node, stops the server, and closes the node.
+func shutDown(node *chat.Node, site *http.Server) error {
+	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+	defer cancel()
+
+	drainErr := node.Drain(ctx)
+	siteErr := site.Shutdown(ctx)
+	closeErr := node.Close()
+	return errors.Join(drainErr, siteErr, closeErr)
 }

@@ -34,5 +34,5 @@ func run() (err error) {
 	// The piece of the page.
 
 	<-ctx.Done()
-	return errors.Join(site.Shutdown(context.Background()), node.Close())
+	return errors.Join(node.Drain(ctx), site.Shutdown(context.Background()), node.Close())
 }
