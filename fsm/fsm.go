@@ -311,8 +311,10 @@ func (m *Machine) NewMembership(o membership.Options) *membership.Membership {
 	o.Backup = m.Backup.Progress
 	o.LeaderBackup = m.Backup.Follow
 	o.Places = m.Bucket.SetPlaces
+	o.Lease = m.Bucket.LeaseStatus
 
 	members := membership.New(o)
+	m.Replica.OnElected(members.HandleElection)
 	m.Replica.OnLevelNeeded(members.RaiseLevelForCommand)
 	return members
 }

@@ -15,10 +15,13 @@ const (
 	// server counts as failed.
 	silentAfter = 3
 
-	// retryWait is how long contactServers waits for a server whose last call has
-	// failed. A call to a machine that has vanished takes callTimeout, and would
-	// delay each step of a handover.
+	// retryWait is how long contactServers waits for a server that drains, or
+	// whose last call has failed. A call to a machine that has vanished takes
+	// callTimeout, and would delay each step of a handover.
 	retryWait = 100 * time.Millisecond
+
+	// maxReportAge is how long a [leaderReport] counts. An election takes less.
+	maxReportAge = 5 * time.Second
 )
 
 // contact is what the leader knows about a server from its calls. The leader
@@ -29,10 +32,12 @@ type contact struct {
 	info nodeinfo.Info
 
 	// lastResponse is the time of the last response. Before the first response,
-	// it is the time of this leader's first call to the server.
+	// it is what the previous leader has reported, or else the time of this
+	// leader's first call to the server.
 	lastResponse time.Time
 
-	// unanswered is the number of failed calls since the last response.
+	// unanswered is the number of failed calls since the last response. It
+	// rises at most once in updateInterval, however often the leader calls.
 	unanswered int
 
 	// caughtUpSince is the time since which the server has kept up with the
@@ -76,17 +81,25 @@ func (c contact) silence(now time.Time) time.Duration {
 }
 
 // contactServers calls all servers concurrently, waits for the calls, and
-// replaces m.contacts with the results. A call that follows a failed one may
-// continue, and a later round takes its result.
+// replaces m.contacts with the results. The call to a server that may be gone
+// can continue, and a later round takes its result.
 func (m *Membership) contactServers(servers []nodeinfo.Server) {
 	m.progress.record(m.options.Raft.Applied())
 
 	previous := m.currentContacts()
+	isNewLeader := previous == nil
+	if isNewLeader {
+		previous = m.inheritContacts(servers)
+	}
+
 	contacts := map[string]contact{}
 	for _, s := range servers {
 		c, known := previous[s.ServerID]
 		if !known {
 			c = newContact(s, previous)
+		}
+		if len(c.next) > 0 {
+			c = <-c.next
 		}
 		if c.next == nil {
 			c.next = m.startCall(s, c)
@@ -95,10 +108,18 @@ func (m *Membership) contactServers(servers []nodeinfo.Server) {
 	}
 
 	retryDeadline := time.Now().Add(retryWait)
-	places := map[string]string{}
 	for id, c := range contacts {
 		contacts[id] = c.awaitCall(retryDeadline)
-		places[id] = contacts[id].info.Place
+	}
+
+	// Only a handover cannot wait until the leader knows all standby servers.
+	isPatient := isNewLeader && !hasDrainingVoter(servers, contacts)
+	places := map[string]string{}
+	for _, s := range servers {
+		if next := contacts[s.ServerID].next; isPatient && !s.Voter && next != nil {
+			contacts[s.ServerID] = <-next
+		}
+		places[s.ServerID] = contacts[s.ServerID].info.Place
 	}
 	m.reportPlaces(places)
 
@@ -107,18 +128,84 @@ func (m *Membership) contactServers(servers []nodeinfo.Server) {
 	m.contacts = contacts
 }
 
-// newContact returns the contact of a server before the first call. previous has
-// the contacts of the last round, and is nil on a new leader.
+func hasDrainingVoter(servers []nodeinfo.Server, contacts map[string]contact) bool {
+	return slices.ContainsFunc(servers, func(s nodeinfo.Server) bool {
+		return s.Voter && contacts[s.ServerID].info.Draining
+	})
+}
+
+// leaderReport is [nodeinfo.Info.Contacts] of the last leader.
+type leaderReport struct {
+	leader   string // node ID
+	contacts []nodeinfo.Contact
+	time     time.Time
+}
+
+// recordReport remembers the contacts of a leader for inheritContacts. A leader
+// that has just been elected has none yet.
+func (m *Membership) recordReport(leader string, contacts []nodeinfo.Contact) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if len(contacts) > 0 {
+		m.lastReport = leaderReport{leader, contacts, time.Now()}
+	}
+}
+
+// reportContacts returns [nodeinfo.Info.Contacts].
+func (m *Membership) reportContacts(servers []nodeinfo.Server) (report []nodeinfo.Contact) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, s := range servers {
+		if c, ok := m.contacts[s.ServerID]; ok && s.Voter {
+			silence := time.Since(c.lastResponse)
+			report = append(report, nodeinfo.Contact{ServerID: s.ServerID, Silence: silence, Unanswered: c.unanswered})
+		}
+	}
+	return report
+}
+
+// inheritContacts returns the contacts with which a new leader begins.
 //
-// A new leader cannot know why a standby is down. It assumes a graceful stop
-// until the standby responds, because that is what platforms do all day.
+// The silence of a voter continues, so that elections do not delay its
+// replacement. But the fault may have been that of the previous leader, so the
+// voter has failed only when it has missed a call of this leader, too.
+//
+// A standby may have stopped just now. The leader assumes a graceful stop until
+// the standby responds, because that is what platforms do all day. The previous
+// leader may have crashed, so no round waits for it either.
+func (m *Membership) inheritContacts(servers []nodeinfo.Server) map[string]contact {
+	m.mu.Lock()
+	report := m.lastReport
+	m.mu.Unlock()
+	if time.Since(report.time) > maxReportAge {
+		report = leaderReport{}
+	}
+
+	contacts := map[string]contact{}
+	for _, s := range servers {
+		c := newContact(s, nil)
+		last, isReported := findFirst(report.contacts, func(r nodeinfo.Contact) bool { return r.ServerID == s.ServerID })
+		switch {
+		case !s.Voter:
+			c.info.Draining = true
+			c.unanswered = 1
+		case s.ID == report.leader:
+			c.lastResponse = report.time
+			c.unanswered = 1
+		case isReported:
+			c.lastResponse = report.time.Add(-last.Silence)
+			c.unanswered = min(last.Unanswered, silentAfter-1)
+		}
+		contacts[s.ServerID] = c
+	}
+	return contacts
+}
+
+// newContact returns the contact of a server before the first call. previous has
+// the contacts of the last round.
 func newContact(s nodeinfo.Server, previous map[string]contact) contact {
 	now := time.Now()
-	c := contact{
-		info:         nodeinfo.Info{Draining: previous == nil && !s.Voter},
-		lastResponse: now,
-		runs:         runHistory{end: now},
-	}
+	c := contact{lastResponse: now, runs: runHistory{end: now}}
 
 	// A node without a volume is a new server after each restart.
 	for serverID, old := range previous {
@@ -147,10 +234,11 @@ func (m *Membership) startCall(s nodeinfo.Server, c contact) chan contact {
 	return next
 }
 
-// awaitCall returns the contact after the running call. If the last call has
-// failed, and this one has not ended by the deadline, it returns c.
+// awaitCall returns the contact after the running call. If the server may be
+// gone, and the call has not ended by the deadline, it returns c.
 func (c contact) awaitCall(retryDeadline time.Time) contact {
-	if c.unanswered == 0 || len(c.next) > 0 {
+	mayBeGone := c.unanswered > 0 || c.info.Draining
+	if !mayBeGone || len(c.next) > 0 {
 		return <-c.next
 	}
 	select {
@@ -175,7 +263,8 @@ func (m *Membership) contactServer(s nodeinfo.Server, c contact, target uint64) 
 		c.info.Draining = info.Draining // also if the node is faulty
 	}
 	if !works {
-		c.unanswered++
+		intervals := int(time.Since(c.lastResponse) / updateInterval)
+		c.unanswered = min(c.unanswered, intervals) + 1
 		c.caughtUpSince = time.Time{}
 		c.behindSince = time.Time{}
 		return c
@@ -281,12 +370,16 @@ func (m *Membership) currentContacts() map[string]contact {
 	return maps.Clone(m.contacts)
 }
 
-// forgetContacts discards what this node has learned as the leader.
-func (m *Membership) forgetContacts() {
+// forgetContacts discards what this node has learned as the leader, except for
+// what it would tell its successor, because it may be that successor.
+func (m *Membership) forgetContacts(servers []nodeinfo.Server) {
+	m.recordReport(m.options.Self.ID, m.reportContacts(servers))
 	m.reportPlaces(nil)
+
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.contacts = nil
 	m.waitsFor = nil
 	m.mayStop = nil
+	m.confirmedIndex = 0
 }

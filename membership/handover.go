@@ -17,8 +17,8 @@ import (
 // server in its own description, which the draining node polls.
 
 const (
-	// handoverTimeout limits AwaitHandover. A handover usually takes a second,
-	// four under a new leader, and up to ten if a node fails meanwhile.
+	// handoverTimeout limits AwaitHandover. A handover takes at most three
+	// seconds, unless a node fails meanwhile, or the successor has to catch up.
 	handoverTimeout = 15 * time.Second
 
 	// returnWait is how long a draining voter waits for a server that is down to
@@ -26,7 +26,7 @@ const (
 	returnWait = 2 * updateInterval
 
 	// handoverInterval is the pause between two calls of AwaitHandover to the
-	// leader.
+	// leader, and between two rounds of the leader while a voter waits.
 	handoverInterval = 100 * time.Millisecond
 )
 
@@ -97,13 +97,23 @@ func (m *Membership) askMayStop(ctx context.Context) (bool, error) {
 	return slices.Contains(info.MayStop, m.options.Self.ServerID), err
 }
 
+// isHandingOver reports whether a voter waits for this leader to let it stop.
+func (m *Membership) isHandingOver(servers []nodeinfo.Server) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return slices.ContainsFunc(servers, func(s nodeinfo.Server) bool {
+		c := m.contacts[s.ServerID]
+		return s.Voter && c.info.Draining && !c.isDown() && !slices.Contains(m.mayStop, s.ServerID)
+	})
+}
+
 // findMayStop returns the server IDs of the draining servers for which the
 // leader has nothing left to do. A non-voter may always stop. A voter may stop
 // with its vote only if no server is left that should lose one.
 func findMayStop(servers []serverState, maxVoters int) (ids []string) {
 	servers = slices.Clone(servers)
 	markAway(servers, maxVoters)
-	isHandingOver := slices.ContainsFunc(servers, func(s serverState) bool { return s.Voter && s.isAway })
+	isAnyAway := slices.ContainsFunc(servers, func(s serverState) bool { return s.Voter && s.isAway })
 
 	// In a rolling restart, the server that could take the vote has just started,
 	// and the leader's last call to it may have failed. It gets returnWait.
@@ -112,7 +122,7 @@ func findMayStop(servers []serverState, maxVoters int) (ids []string) {
 	for _, s := range servers {
 		switch {
 		case !s.Draining:
-		case s.Voter && isHandingOver:
+		case s.Voter && isAnyAway:
 		case s.Voter && isAnyDown && s.DrainingFor < returnWait:
 		default:
 			ids = append(ids, s.ServerID)

@@ -94,3 +94,107 @@ func TestContactServers_Vanished(t *testing.T) {
 		assert.True(t, time.Now().After(returns))
 	})
 }
+
+// leadingRaft is a promotingRaft that has applied some entries.
+type leadingRaft struct{ promotingRaft }
+
+func (*leadingRaft) Applied() uint64                    { return 100 }
+func (*leadingRaft) Linearizable(context.Context) error { return nil }
+
+// TestReconcileServers_Draining: while a voter drains, the first round of a new
+// leader promotes a standby, but only one that has the log.
+func TestReconcileServers_Draining(t *testing.T) {
+	for applied, want := range map[uint64]string{100: "d", 0: ""} {
+		synctest.Test(t, func(t *testing.T) {
+			m := newServerOfFour("a", func(_ context.Context, id string) (nodeinfo.Info, error) {
+				info := nodeinfo.Info{ID: id, ServerID: id, Applied: 100, Draining: id == "b"}
+				if id == "d" {
+					info.Applied = applied
+				}
+				return info, nil
+			})
+			leader := &leadingRaft{}
+			m.options.Raft = leader
+
+			m.reconcileServers(fourServers, 1)
+			assert.Equal(t, want, leader.promoted)
+		})
+	}
+}
+
+// TestReconcileServers_SlowStandby: a new leader does not wait for its first call
+// to a standby. But it does not let a voter stop because of that.
+func TestReconcileServers_SlowStandby(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := newServerOfFour("a", func(_ context.Context, id string) (nodeinfo.Info, error) {
+			if id == "d" {
+				time.Sleep(1500 * time.Millisecond)
+			}
+			return nodeinfo.Info{ID: id, ServerID: id, Applied: 100, Draining: id == "b"}, nil
+		})
+		defer m.goroutines.Wait()
+		leader := &leadingRaft{}
+		m.options.Raft = leader
+
+		for start := time.Now(); leader.promoted == ""; time.Sleep(handoverInterval) {
+			m.reconcileServers(fourServers, 1)
+			assert.NotSliceContains(t, m.mayStop, "b")
+			assert.True(t, time.Since(start) < handoverTimeout)
+		}
+	})
+}
+
+// TestContactServers_FastRounds: the many rounds of a handover do not make a
+// server fail sooner.
+func TestContactServers_FastRounds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := newServerOfFour("a", func(context.Context, string) (nodeinfo.Info, error) { return nodeinfo.Info{}, errLost })
+
+		start := time.Now()
+		for m.contactServers(fourServers); !m.currentContacts()["b"].isDown(); m.contactServers(fourServers) {
+			time.Sleep(handoverInterval)
+		}
+		assert.Equal(t, (silentAfter-1)*updateInterval, time.Since(start))
+	})
+}
+
+// TestInheritContacts: the word of the previous leader alone makes no voter fail.
+func TestInheritContacts(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := newServerOfFour("a", func(_ context.Context, id string) (nodeinfo.Info, error) {
+			time.Sleep(time.Second)
+			if id == "c" {
+				return nodeinfo.Info{}, errLost
+			}
+			return nodeinfo.Info{ID: id, ServerID: id}, nil
+		})
+		m.recordReport("x", []nodeinfo.Contact{
+			{ServerID: "b", Silence: time.Minute, Unanswered: 20},
+			{ServerID: "c", Silence: time.Minute, Unanswered: 20},
+		})
+		assert.Zero(t, m.inheritContacts(fourServers)["b"].silence(time.Now()))
+
+		m.contactServers(fourServers)
+		m.goroutines.Wait()
+		m.contactServers(fourServers)
+		assert.Zero(t, m.currentContacts()["b"].silence(time.Now()))
+		assert.True(t, m.currentContacts()["c"].silence(time.Now()) > time.Minute)
+		m.goroutines.Wait()
+	})
+}
+
+// TestContactServers_NewLeader: without a handover, a new leader waits for a slow
+// standby. It would otherwise plan as if that standby had stopped.
+func TestContactServers_NewLeader(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := newServerOfFour("a", func(_ context.Context, id string) (nodeinfo.Info, error) {
+			if id == "d" {
+				time.Sleep(time.Second)
+			}
+			return nodeinfo.Info{ID: id, ServerID: id}, nil
+		})
+
+		m.contactServers(fourServers)
+		assert.True(t, m.serverStates(fourServers, nil)[3].stays())
+	})
+}

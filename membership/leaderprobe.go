@@ -3,6 +3,7 @@ package membership
 import (
 	"context"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"go.uber.org/zap"
@@ -12,7 +13,7 @@ import (
 )
 
 // minTransferInterval is the shortest time between two transfers that
-// transferIfUnreachable starts on this node. If the followers cannot reach each
+// transferIfCutOff starts on this node. If the followers cannot reach each
 // other either, a transfer does not help, and only interrupts the cluster.
 const minTransferInterval = time.Minute
 
@@ -33,6 +34,7 @@ func (m *Membership) probeLeaderLoop() {
 			m.leaderLink.recordCall(leader, start, err)
 			if err == nil {
 				m.progress.record(info.Applied)
+				m.recordReport(leader, info.Contacts)
 			}
 			if err == nil && m.options.LeaderBackup != nil {
 				m.options.LeaderBackup(info.Backup)
@@ -48,32 +50,77 @@ func (m *Membership) probeLeaderLoop() {
 	}
 }
 
-// transferIfUnreachable transfers the leadership to another voter if a quorum
-// of the voters report that they cannot call this node. It returns true if it
-// has transferred the leadership.
-func (m *Membership) transferIfUnreachable(servers []nodeinfo.Server) bool {
-	var candidates []nodeinfo.Server
+// transferIfCutOff transfers the leadership to another voter if this node cannot
+// do the work of a leader, because the voters cannot call it, or because it
+// cannot reach the bucket. It returns true if it has transferred the leadership.
+func (m *Membership) transferIfCutOff(servers []nodeinfo.Server) bool {
+	if time.Since(m.lastTransfer) < minTransferInterval {
+		return false
+	}
+
 	contacts := m.currentContacts()
+	var responses []nodeinfo.Info // of the voters
 	voters := 0
 	for _, s := range servers {
 		if !s.Voter {
 			continue
 		}
 		voters++
-		if c := contacts[s.ServerID]; c.unanswered == 0 && c.info.UnreachableLeader == m.options.Self.ID {
-			candidates = append(candidates, s)
+		if c := contacts[s.ServerID]; c.unanswered == 0 {
+			responses = append(responses, c.info)
 		}
 	}
-	if len(candidates) <= voters/2 || time.Since(m.lastTransfer) < minTransferInterval {
-		return false
+
+	if next, ok := m.selectIfUnreachable(responses, voters); ok {
+		m.options.Raft.RecordFailedLeadership()
+		return m.giveWay(next, "transferring the leadership, because most voters cannot call this node; "+
+			"check its firewall, address and certificate")
+	}
+	if next, ok := m.selectIfWithoutBucket(responses); ok {
+		return m.giveWay(next, "transferring the leadership, because this node cannot renew the lease of the bucket; "+
+			"check its access to the bucket")
+	}
+	return false
+}
+
+// selectIfUnreachable returns a successor if a quorum of the voters report that
+// they cannot call this node.
+func (m *Membership) selectIfUnreachable(responses []nodeinfo.Info, voters int) (next nodeinfo.Info, ok bool) {
+	candidates := slices.DeleteFunc(slices.Clone(responses), func(n nodeinfo.Info) bool {
+		return n.UnreachableLeader != m.options.Self.ID
+	})
+	if len(candidates) <= voters/2 {
+		return next, false
+	}
+	return candidates[rand.IntN(len(candidates))], true
+}
+
+// selectIfWithoutBucket returns a successor if this node cannot renew the lease
+// of the bucket, and another voter can read that lease. A voter with an older
+// lease has a copy of the bucket, and must not continue in that copy.
+func (m *Membership) selectIfWithoutBucket(responses []nodeinfo.Info) (next nodeinfo.Info, ok bool) {
+	if m.options.Lease == nil {
+		return next, false
+	}
+	newest, givesWay := m.options.Lease()
+	if !givesWay {
+		return next, false
 	}
 
+	for _, n := range responses {
+		if n.Lease.Time.After(newest.Time) {
+			newest = n.Lease
+		}
+	}
+	return findFirst(responses, func(n nodeinfo.Info) bool {
+		return n.Lease.IsOverdue && n.Lease.Time.Equal(newest.Time) && !n.Draining
+	})
+}
+
+// giveWay transfers the leadership, and reports whether that has succeeded.
+func (m *Membership) giveWay(next nodeinfo.Info, message string) bool {
 	m.lastTransfer = time.Now()
-	next := candidates[rand.IntN(len(candidates))]
-	m.options.Raft.RecordFailedLeadership()
 	err := m.options.Raft.TransferLeadership(m.ctx, next.ServerID)
-	m.audit.Warn("transferring the leadership, because most voters cannot call this node; "+
-		"check its firewall, address and certificate",
-		zap.String("to", next.ID), zap.Error(err))
+	m.audit.Warn(message, zap.String("to", next.ID), zap.Error(err))
 	return err == nil
 }

@@ -1,6 +1,7 @@
 package membership
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -18,7 +19,7 @@ import (
 func (m *Membership) reconcileServers(servers []nodeinfo.Server, version uint64) {
 	m.contactServers(servers)
 	m.options.Raft.SetUsageLimit(usageLimit(servers, m.currentContacts()))
-	if m.transferIfUnreachable(servers) {
+	if m.transferIfCutOff(servers) {
 		return
 	}
 
@@ -81,6 +82,12 @@ func (m *Membership) confirmLeaving(ctx context.Context, servers []nodeinfo.Serv
 	if err := m.options.Raft.Linearizable(ctx); err != nil {
 		return nil, err
 	}
+
+	applied := m.options.Raft.Applied()
+	m.mu.Lock()
+	m.confirmedIndex = cmp.Or(m.confirmedIndex, applied)
+	m.mu.Unlock()
+
 	return m.findLeaving(servers)
 }
 
@@ -88,17 +95,27 @@ func (m *Membership) confirmLeaving(ctx context.Context, servers []nodeinfo.Serv
 func (m *Membership) serverStates(servers []nodeinfo.Server, leaving []string) (states []serverState) {
 	contacts := m.currentContacts()
 	now := time.Now()
+
+	// The platform may kill a draining voter within seconds, so a standby need not
+	// be stable then. But it must have the log. A node can lead a moment after its
+	// start, when even an empty server reaches its target.
+	m.mu.Lock()
+	confirmed := m.confirmedIndex
+	m.mu.Unlock()
+	isUrgent := hasDrainingVoter(servers, contacts) && confirmed > 0
+
 	for _, s := range servers {
 		c := contacts[s.ServerID]
 		keepsUp := !c.caughtUpSince.IsZero()
 		isStable := now.Sub(c.caughtUpSince) >= stableFor
+		isNeededNow := isUrgent && c.info.Applied >= confirmed
 		states = append(states, serverState{
 			Server:      s,
 			Answers:     c.unanswered == 0,
 			Silence:     c.silence(now),
 			Leaving:     slices.Contains(leaving, s.ServerID),
 			ReadReplica: c.info.ReadReplica,
-			Ready:       keepsUp && (s.Voter || isStable),
+			Ready:       keepsUp && (s.Voter || isStable || isNeededNow),
 			LowDisk:     c.info.LowDisk,
 			Draining:    c.info.Draining,
 			DrainingFor: now.Sub(c.runs.end),

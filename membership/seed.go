@@ -107,7 +107,17 @@ func (m *Membership) checkSeeds(candidates []nodeinfo.Info) error {
 	if err := c.checkSilence(); err != nil {
 		return err
 	}
-	return m.checkSingleNodes(slices.Sorted(maps.Keys(c.responses)))
+	if err := m.checkSingleNodes(slices.Sorted(maps.Keys(c.responses))); err != nil {
+		return err
+	}
+
+	// Nodes may have started since, whose seeds do not lead to this node.
+	for _, n := range m.Alive() {
+		if err := c.checkNode(n, n.Address); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // probeSeeds calls the addresses concurrently, and returns the responses by
@@ -153,20 +163,29 @@ type seedCheck struct {
 // Gossip may not have reached a node yet, and it hides a member that has the
 // same node ID as a candidate.
 func (c seedCheck) checkResponses() error {
-	last := c.candidates[len(c.candidates)-1]
 	for _, addr := range slices.Sorted(maps.Keys(c.responses)) {
-		n := c.responses[addr]
-		candidate, hasKnownID := findFirst(c.candidates, func(other nodeinfo.Info) bool { return other.ID == n.ID })
-		isCandidate := hasKnownID && candidate.ServerID == n.ServerID
-
-		switch {
-		case n.Formed, n.ClusterID != "" && !isCandidate:
-			return fmt.Errorf("node %q at %s is a member of cluster %q; "+
-				"waiting to join it, which needs a node ID that no member has", n.ID, addr, n.ClusterID)
-		case !hasKnownID && n.Expect == last.Expect && n.ID < last.ID:
-			// That node may form a cluster with other candidates.
-			return fmt.Errorf("waiting until gossip sees node %q, which responds at %s", n.ID, addr)
+		if err := c.checkNode(c.responses[addr], addr); err != nil {
+			return err
 		}
+	}
+	return nil
+}
+
+// checkNode returns an error if the node at an address has another cluster, or
+// may form one with other candidates.
+func (c seedCheck) checkNode(n nodeinfo.Info, addr string) error {
+	last := c.candidates[len(c.candidates)-1]
+	candidate, hasKnownID := findFirst(c.candidates, func(other nodeinfo.Info) bool { return other.ID == n.ID })
+	isCandidate := hasKnownID && candidate.ServerID == n.ServerID
+
+	switch {
+	case n.Formed, n.ClusterID != "" && !isCandidate:
+		return fmt.Errorf("node %q at %s is a member of cluster %q; "+
+			"waiting to join it, which needs a node ID that no member has", n.ID, addr, n.ClusterID)
+	case !hasKnownID && n.Expect == last.Expect && n.ID < last.ID:
+		return fmt.Errorf("waiting until gossip sees node %q, which responds at %s", n.ID, addr)
+	case !hasKnownID && n.Proposing:
+		return fmt.Errorf("waiting for node %q at %s, which is forming a cluster with other nodes", n.ID, addr)
 	}
 	return nil
 }

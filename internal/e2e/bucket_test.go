@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"io/fs"
 	"maps"
 	"os"
 	"slices"
@@ -195,6 +196,123 @@ func TestBucket_Down(t *testing.T) {
 		b.Heal()
 		expectBucketFindings(t, c, cluster.BucketFails)
 		expectBucketFindings(t, c, cluster.BucketDiffers)
+	})
+}
+
+// route is the way from one node to a bucket. Each call also passes through
+// faults, which has no objects.
+type route struct {
+	chat.Bucket
+	faults *buckettest.Memory
+}
+
+func (r route) Open(ctx context.Context, key string) (io.ReadSeekCloser, error) {
+	if _, err := r.faults.Open(ctx, key); !errors.Is(err, fs.ErrNotExist) {
+		return nil, err
+	}
+	return r.Bucket.Open(ctx, key)
+}
+
+func (r route) Put(ctx context.Context, key string, data io.Reader, size int64) error {
+	if err := r.faults.Delete(ctx, key); err != nil {
+		return err
+	}
+	return r.Bucket.Put(ctx, key, data, size)
+}
+
+func faultsOf(n *chattest.Node) *buckettest.Memory { return n.Options.Bucket.(route).faults }
+
+// routeFaults are the ways in which a node can lose its bucket.
+var routeFaults = map[string]func(*buckettest.Memory){
+	"fails": func(b *buckettest.Memory) { b.Fail(errors.New("no route to host")) },
+	"hangs": (*buckettest.Memory).Hang,
+	"rejects writes": func(b *buckettest.Memory) {
+		b.Intercept(func(_ context.Context, call buckettest.Call) error {
+			if call.Method == "Open" {
+				return nil
+			}
+			return errors.New("access denied")
+		})
+	},
+}
+
+// startWithRoutes starts three nodes, each with its own route to one bucket.
+func startWithRoutes(t *testing.T) *chattest.Cluster {
+	shared := buckettest.NewMemory()
+	c := chattest.New(t, 3, chattest.WithOptions(func(_ int, o *chat.Options) {
+		o.Bucket = route{shared, buckettest.NewMemory()}
+	}))
+	time.Sleep(bucketCheckTime)
+	return c
+}
+
+// TestBucket_LeaderCutOff takes the bucket from the leader and from one follower.
+// The third node must lead within 90 seconds, store files, and remain the leader.
+func TestBucket_LeaderCutOff(t *testing.T) {
+	heavy.Only(t)
+	t.Parallel()
+	for name, breakRoute := range routeFaults {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := startWithRoutes(t)
+				leader, followers := c.Leader(), c.Others(c.Leader())
+				term := leader.Status().Term
+				breakRoute(faultsOf(leader))
+				faultsOf(followers[0]).Fail(errors.New("no route to host"))
+
+				time.Sleep(25 * time.Second)
+				assert.Equal(t, term, c.Leader().Status().Term)
+				time.Sleep(65 * time.Second)
+				assert.Equal(t, followers[1].Name, c.Leader().Name)
+				assert.Equal(t, term+1, c.Leader().Status().Term)
+
+				must.Get(uploadText(t, c.Client("alice", followers[1]), "text"))
+				expectBucketFindings(t, c, cluster.BucketDiffers)
+			})
+		})
+	}
+}
+
+// TestBucket_AllCutOff: a bucket that fails for all nodes causes at most one
+// election, even if the nodes get it back at different times.
+func TestBucket_AllCutOff(t *testing.T) {
+	heavy.Only(t)
+	t.Parallel()
+	for name, breakRoute := range routeFaults {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := startWithRoutes(t)
+				term := c.Leader().Status().Term
+				for _, n := range c.Nodes {
+					breakRoute(faultsOf(n))
+				}
+				time.Sleep(3 * time.Minute)
+
+				for _, n := range append(c.Others(c.Leader()), c.Leader()) {
+					faultsOf(n).Heal()
+					time.Sleep(10 * time.Second)
+				}
+				must.Get(uploadText(t, c.Client("alice"), "text"))
+				assert.True(t, c.Leader().Status().Term <= term+1, "term %d, was %d", c.Leader().Status().Term, term)
+			})
+		})
+	}
+}
+
+// TestBucket_NoSuccessorInCopy: a leader without the bucket does not give way to a
+// node that has only a copy of the bucket.
+func TestBucket_NoSuccessorInCopy(t *testing.T) {
+	heavy.Only(t)
+	synctest.Test(t, func(t *testing.T) {
+		c := startWithRoutes(t)
+		leader, followers := c.Leader(), c.Others(c.Leader())
+		restartWithBucket(c, followers[0], copyBucket(t, leader.Options.Bucket.(route).Bucket.(*buckettest.Memory)))
+		time.Sleep(2 * bucketCheckTime)
+
+		faultsOf(leader).Fail(errors.New("no route to host"))
+		faultsOf(followers[1]).Fail(errors.New("no route to host"))
+		time.Sleep(90 * time.Second)
+		assert.Equal(t, leader.Name, c.Leader().Name)
 	})
 }
 

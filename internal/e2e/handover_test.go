@@ -17,6 +17,7 @@ import (
 	"example.com/chat"
 	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/dev/must"
+	"example.com/chat/internal/dev/simnet"
 	"example.com/chat/membership/cluster"
 	"example.com/chat/rpc/chattest"
 )
@@ -91,6 +92,97 @@ func TestHandover_Shrink(t *testing.T) {
 
 		// The stopped servers do not count as replacements either.
 		assert.NoError(t, c.Nodes[0].Leave(within(t, time.Minute)))
+	})
+}
+
+// TestHandover_BlueGreen replaces all nodes at once, twice. Each machine vanishes
+// when its node has stopped. No stop may take more than three seconds.
+func TestHandover_BlueGreen(t *testing.T) {
+	heavy.OrRace(t)
+	for _, size := range []int{3, 6} {
+		t.Run(fmt.Sprint(size), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := chattest.New(t, 3)
+				for range size - 3 {
+					c.Add(nil)
+				}
+				c.WaitStable()
+				messages := startTraffic(t, c)
+
+				for range 2 {
+					old := slices.Clone(c.Nodes[len(c.Nodes)-size:])
+					for range size {
+						c.Add(func(o *chat.Options) { o.Seeds = []string{old[0].Addr} })
+					}
+					for _, n := range c.Nodes[len(c.Nodes)-size:] {
+						must.Do(n.Ready(t.Context()))
+					}
+
+					start := time.Now()
+					expectWithin(t, 3*time.Second, func() { vanishTogether(c, old) })
+					t.Logf("the stops took %v", time.Since(start))
+					for _, n := range old {
+						n.Kill() // ends its gRPC server
+					}
+					for _, n := range old {
+						assert.NotSliceContains(t, strings.Fields(voterIDs(c)), n.Name)
+					}
+				}
+				messages.finish()
+			})
+		})
+	}
+}
+
+// vanishTogether closes nodes. The address of each node drops all packets as soon
+// as that node has stopped.
+func vanishTogether(c *chattest.Cluster, nodes []*chattest.Node) {
+	var stops sync.WaitGroup
+	for _, n := range nodes {
+		stops.Go(func() {
+			must.Do(n.Close())
+			c.Isolate(n)
+		})
+	}
+	stops.Wait()
+}
+
+// TestHandover_SlowNetwork: round trips of 250 ms move no vote, and the standby
+// servers still get the votes when all voters stop.
+func TestHandover_SlowNetwork(t *testing.T) {
+	heavy.Only(t)
+	runFleet(t, func(t *testing.T, f *fleet) {
+		f.net = simnet.New(125 * time.Millisecond)
+		f.change = func(o *chat.Options) { o.MaxVoters = 3 }
+		f.setRecords("chat", fleetIPs(1, 3)...)
+		old := f.start(1, 3)
+		expectOneCluster(t, time.Minute, old)
+		successors := f.start(4, 6)
+		expectOneCluster(t, time.Minute, successors)
+
+		voters := func() (ids []string) {
+			for _, s := range successors[0].Status().Servers {
+				if s.Role == cluster.Voter {
+					ids = append(ids, s.ID)
+				}
+			}
+			return slices.Sorted(slices.Values(ids))
+		}
+		for range 60 {
+			time.Sleep(time.Second)
+			assert.Equal(t, []string{"n01", "n02", "n03"}, voters())
+		}
+
+		start := time.Now()
+		var stops sync.WaitGroup
+		for _, n := range old {
+			stops.Go(func() { must.Do(n.Close()) })
+		}
+		stops.Wait()
+		t.Logf("the stops took %v", time.Since(start))
+
+		expectOneCluster(t, 5*time.Second, successors)
+		assert.Equal(t, []string{"n04", "n05", "n06"}, voters())
 	})
 }
 
@@ -174,7 +266,7 @@ func TestHandover_Successors(t *testing.T) {
 		for _, n := range c.Nodes[:2] {
 			n.Kill()
 			c.Add(nil)
-			time.Sleep(90 * time.Second)
+			time.Sleep(15 * time.Second)
 		}
 		assert.Equal(t, "n3 n4 n5", voterIDs(c))
 
@@ -186,7 +278,7 @@ func TestHandover_Successors(t *testing.T) {
 	})
 }
 
-// TestHandover_Deadline ends a Drain before the standby may vote. Drain must keep
+// TestHandover_Deadline ends a Drain before the standby votes. Drain must keep
 // its deadline, and Close finishes the handover.
 func TestHandover_Deadline(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -196,8 +288,8 @@ func TestHandover_Deadline(t *testing.T) {
 		c.WaitStable()
 
 		n := c.Nodes[2]
-		expectWithin(t, 1600*time.Millisecond, func() {
-			assert.IsError(t, n.Drain(within(t, 1500*time.Millisecond)), context.DeadlineExceeded)
+		expectWithin(t, time.Millisecond, func() {
+			assert.IsError(t, n.Drain(within(t, 100*time.Microsecond)), context.DeadlineExceeded)
 		})
 		assert.Equal(t, "n1 n2 n3", voterIDs(c))
 
@@ -257,6 +349,24 @@ func TestHandover_RestartLoop(t *testing.T) {
 	})
 }
 
+// TestHandover_CrashLoop lets one of five nodes crash again and again, each time
+// for long enough to lose its vote. The votes must come to rest.
+func TestHandover_CrashLoop(t *testing.T) {
+	heavy.Only(t)
+	synctest.Test(t, func(t *testing.T) {
+		c := chattest.New(t, 5)
+		n := c.Others(c.Leader())[0]
+		for i := range 4 {
+			time.Sleep(10 * time.Second)
+			assert.Equal(t, i < 3, c.Leader().Status().Voters == 5, "after %d crashes: %s", i, voterIDs(c))
+
+			n.Kill()
+			time.Sleep(15 * time.Second)
+			n.Restart()
+		}
+	})
+}
+
 // TestHandover_NamesMissingVoters stops seven nodes one by one, and starts those
 // first that have stopped first. Each of them has outdated voters, of which most
 // may respond, and must nevertheless name the nodes for which it waits.
@@ -289,7 +399,7 @@ func TestHandover_NamesMissingVoters(t *testing.T) {
 	})
 }
 
-// TestZones loses one of three zones for longer than a minute. After its return,
+// TestZones loses one of three zones until its votes have moved. After its return,
 // the cluster must survive the loss of each zone again.
 func TestZones(t *testing.T) {
 	heavy.Only(t)

@@ -22,6 +22,7 @@ import (
 	"google.golang.org/grpc/credentials"
 
 	"example.com/chat"
+	"example.com/chat/fsm/bucket/buckettest"
 	"example.com/chat/internal/base/testknobs"
 	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/dev/must"
@@ -268,6 +269,51 @@ func TestSeed_NineJoinThree(t *testing.T) {
 			})
 		})
 	}
+}
+
+// TestSeed_TwoGroups starts three nodes, and a moment later three with lower IDs.
+// A stale record delays the check of the seeds. Only one cluster may form.
+func TestSeed_TwoGroups(t *testing.T) {
+	heavy.Only(t)
+	for _, ms := range []time.Duration{100, 300, 1000, 2250} {
+		t.Run(fmt.Sprint(ms*time.Millisecond), func(t *testing.T) {
+			runFleet(t, func(t *testing.T, f *fleet) {
+				for i := 4; i <= 9; i++ {
+					f.net.Cut(fleetHost(i), fleetHost(20))
+				}
+
+				f.setRecords("chat", append(fleetIPs(7, 9), fleetIPs(20, 20)...)...)
+				first := f.start(7, 9)
+				time.Sleep(ms * time.Millisecond)
+				f.setRecords("chat", append(fleetIPs(4, 9), fleetIPs(20, 20)...)...)
+				expectOneCluster(t, 30*time.Second, append(first, f.start(4, 6)...))
+			})
+		})
+	}
+}
+
+// TestSeed_SlowProposer starts three nodes with lower IDs while a proposer has
+// checked its seeds, and waits for its bucket. They must wait for that proposer,
+// although they have no bucket that would stop them.
+func TestSeed_SlowProposer(t *testing.T) {
+	heavy.Only(t)
+	runFleet(t, func(t *testing.T, f *fleet) {
+		slow := buckettest.NewMemory()
+		slow.Hang()
+		f.change = func(o *chat.Options) { o.Bucket = slow }
+		f.setRecords("chat", fleetIPs(7, 9)...)
+		first := f.start(7, 9)
+		time.Sleep(time.Second)
+
+		f.change = func(*chat.Options) {}
+		f.setRecords("chat", fleetIPs(4, 9)...)
+		second := f.start(4, 6)
+		time.Sleep(3 * time.Second)
+		assert.Contains(t, second[0].Status().Detail, "is forming a cluster with other nodes")
+
+		slow.Heal()
+		expectOneCluster(t, 30*time.Second, append(first, second...))
+	})
 }
 
 // TestSeed_BalancerChanges connects two new nodes to each other through a load

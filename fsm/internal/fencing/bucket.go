@@ -99,6 +99,8 @@ type Bucket struct {
 	streak      renewalStreak     // zero unless this node renews the lease
 	reported    map[string]string // see SetPlaces
 	listed      map[string]string // Lease.Servers, as this node has last written it
+	lastRead    leaseRead
+	watch       renewalWatch
 }
 
 var _ bucket.Bucket = (*Bucket)(nil)

@@ -214,7 +214,9 @@ func (b *Bucket) Run(ctx context.Context) {
 		isDue := term != ledIn || !time.Now().Before(next)
 		renews := term > 0 && err == nil
 		if isDue || (renews && b.hasNewPlace()) {
+			start := time.Now()
 			err = b.probe(ctx)
+			b.watchRenewals(start, term, err)
 			ledIn = term
 			next = time.Now().Add(b.pause(err, term > 0))
 		}

@@ -351,6 +351,7 @@ func (b *Bucket) update(ctx context.Context, p purpose) error {
 		if err != nil {
 			return err
 		}
+		b.recordRead(o.readAt)
 
 		mayPut := b.mayPut(o)
 		renews := b.leaseState.term > 0 && !b.released.Load()

@@ -80,8 +80,8 @@ func (r *Replica) AdoptRestored(c nodeinfo.Cluster) error {
 	return nil
 }
 
-// leadershipLoop forms the cluster when this node becomes the leader of a
-// cluster that has no ID yet.
+// leadershipLoop reports when this node becomes the leader, and then forms the
+// cluster if that has no ID yet.
 func (r *Replica) leadershipLoop(run *raftRun) {
 	for {
 		select {
@@ -93,6 +93,10 @@ func (r *Replica) leadershipLoop(run *raftRun) {
 			if !leading {
 				continue
 			}
+		}
+
+		if r.subscribers.elected != nil {
+			r.subscribers.elected()
 		}
 
 		for r.Leading() && r.ctx.Err() == nil {

@@ -12,6 +12,7 @@ type subscribers struct {
 	encrypt   func(io.Writer) (io.WriteCloser, error)
 	form      func(context.Context) error // may be nil
 	backup    func(context.Context)       // may be nil
+	elected   func()                      // may be nil
 	logWrites []func(time.Duration)
 
 	raiseLevel func(context.Context, uint32) error
@@ -20,6 +21,10 @@ type subscribers struct {
 // OnForm lets f propose commands on the first leader of a new cluster, before
 // any node is ready. Subscribe before Start.
 func (r *Replica) OnForm(f func(context.Context) error) { r.subscribers.form = f }
+
+// OnElected makes the replica call f each time that this node becomes the leader.
+// f must not block. Subscribe before Start.
+func (r *Replica) OnElected(f func()) { r.subscribers.elected = f }
 
 // OnLevelNeeded makes the leader call f when a command needs a higher feature
 // level than the cluster has. f must call [Replica.RaiseLevel] if all servers

@@ -4,6 +4,7 @@ package simtest
 
 import (
 	"flag"
+	"slices"
 	"testing"
 
 	"example.com/chat/internal/dev/mutant"
@@ -35,6 +36,13 @@ func TestSimulation_FindsBugs(t *testing.T) {
 	// Either of these two checks alone keeps the quorum.
 	unchecked := append(edit("membership/serverchange.go", isSafe, "case !hasSuccessor:"),
 		edit("membership/reconcile.go", "if responding > len(voters)/2 {", "if responding >= 0 {")...)
+	slowHandover := slices.Concat(
+		edit("membership/reconcile.go", "isStable || isNeededNow", "isStable || false && isNeededNow"),
+		edit("membership/contact.go", "c.unanswered > 0 || c.info.Draining\n", "c.unanswered > 0\n"),
+		edit("membership/contact.go", "isNewLeader && !hasDrainingVoter(servers, contacts)", "isNewLeader"),
+		edit("membership/membership.go", "return handoverInterval", "return updateInterval"),
+		edit("membership/membership.go", "HandleElection() { m.triggerUpdate() }", "HandleElection() {}"),
+	)
 	alternates := append(edit("rpc/client/endpoints.go", "if timedOut || now.Sub(start) >= steadyRetryDelay {", "if false {"),
 		edit("rpc/client/endpoints.go", "return ep.isDown || ep.isSilent", "return false")...)
 	for name, tt := range map[string]struct {
@@ -50,6 +58,8 @@ func TestSimulation_FindsBugs(t *testing.T) {
 		"a slow disk stops a node":                            {edit("fsm/internal/replica/diskstall.go", isStall, isStall+" r.abandonDisk(stall)"), "recoveries", "has failed"},
 		"a restart brings the past back":                      {edit("rpc/internal/handler/call_freshness.go", "freshness == CaughtUp", "true"), "recoveries", "after its restart"},
 		"a node takes its vote with it":                       {edit("membership/serverchange.go", "case !s.mayVote() || s.Draining:", "case !s.mayVote():"), "fleets", "has taken its vote|no leader"},
+		"a leader is slow to hand over":                       {slowHandover, "fleets", "a Drain has taken|has taken its vote|no leader"},
+		"a client rarely asks for the nodes":                  {edit("rpc/client/discovery.go", "= 8 * time.Second", "= 10 * time.Minute"), "fleets", "a send of the user|the user has received"},
 		"the voters ignore the zones":                         {edit("membership/serverchange.go", `isBeside := s.Zone != ""`, `isBeside := s.Zone == ""`), "fleets", "not spread"},
 		"a client alternates between silent nodes":            {alternates, "fleets", "a send of the user"},
 		"a removed server returns":                            {edit("membership/join.go", isMarked, "if false {"), "operators", "is a server again"},

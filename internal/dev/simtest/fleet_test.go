@@ -15,8 +15,15 @@ import (
 	"example.com/chat/rpc/chattest"
 )
 
-// maxFleet limits the time that a schedule takes.
-const maxFleet = 7
+const (
+	// maxFleet limits the time that a schedule takes.
+	maxFleet = 7
+
+	// handoverWithin limits a Drain while no node fails, and discoveredWithin the
+	// time until a Go client knows a new node.
+	handoverWithin   = 3 * time.Second
+	discoveredWithin = 15 * time.Second
+)
 
 var zones = []string{"east", "west", "north"}
 
@@ -40,6 +47,9 @@ func (s *simulation) runFleets() {
 	s.scaleTo(3 + s.rng.IntN(maxFleet-2))
 	s.settle()
 	s.rounds(1+s.rng.IntN(2), func() { s.takeStep(platformSteps) })
+	if s.platform.IntN(4) == 0 {
+		s.rounds(1, s.replaceAroundUser)
+	}
 }
 
 // setZone puts a new node of a platform into a zone. Most nodes go round the
@@ -89,12 +99,17 @@ func count[T any](all []T, matches func(T) bool) int {
 
 // scaleTo starts new nodes together, and waits only until they are ready.
 func (s *simulation) scaleTo(size int) {
+	first := len(s.members)
 	for len(s.members) < size {
 		n := s.add(fmt.Sprintf("n%d", len(s.Nodes)+1), false)
 		s.log("%s joins in %s", n.Name, n.Options.Zone)
 		s.members = append(s.members, n)
 	}
+
 	s.awaitReady()
+	for _, n := range s.members[first:] {
+		s.joined[n] = time.Now()
+	}
 }
 
 // awaitReady waits until the members that run pass a readiness probe.
@@ -136,6 +151,24 @@ func (s *simulation) deployBlueGreen(*chattest.Node) {
 	s.deleteNodes(old)
 }
 
+// replaceAroundUser replaces all nodes but that of the user, which then crashes.
+// Only its own requests have told the user's client of the new nodes.
+func (s *simulation) replaceAroundUser() {
+	old := s.shuffledMembers()
+	s.scaleTo(len(old) + 3)
+	time.Sleep(discoveredWithin)
+
+	own := s.user.client.Endpoints()[0]
+	at := max(slices.IndexFunc(old, func(n *chattest.Node) bool { return n.Addr == own }), 0)
+	last := old[at]
+	s.deleteNodes(slices.Delete(old, at, at+1))
+
+	s.log("%s vanishes", last.Name)
+	s.routeService([]*chattest.Node{last})
+	s.vanish(last)
+	time.Sleep(maxPause + time.Second)
+}
+
 // restartInTurn is a rolling update.
 func (s *simulation) restartInTurn(*chattest.Node) {
 	for _, n := range s.shuffledMembers() {
@@ -175,14 +208,19 @@ func (s *simulation) loseZone(member *chattest.Node) {
 		must.Do(s.user.client.Prefer(n.Addr))
 		s.vanish(n)
 	}
-	time.Sleep([]time.Duration{35 * time.Second, 75 * time.Second}[s.rng.IntN(2)])
+	time.Sleep([]time.Duration{8 * time.Second, 35 * time.Second}[s.rng.IntN(2)])
 }
 
-// routeService makes serviceAddr lead to a member that is not among the failing
-// nodes.
+// routeService makes serviceAddr lead nowhere, unless all members that the user's
+// client must know by now are among the failing nodes.
 func (s *simulation) routeService(failing []*chattest.Node) {
-	at := slices.IndexFunc(s.members, func(n *chattest.Node) bool { return !slices.Contains(failing, n) })
-	s.user.service.Store(new(s.members[at].Addr))
+	others := slices.DeleteFunc(slices.Clone(s.members), func(n *chattest.Node) bool { return slices.Contains(failing, n) })
+	isKnown := func(n *chattest.Node) bool { return time.Since(s.joined[n]) >= discoveredWithin }
+	if slices.ContainsFunc(others, isKnown) {
+		s.user.service.Store(nil)
+	} else {
+		s.user.service.Store(&others[0].Addr)
+	}
 }
 
 // vanish drops all packets to a node's machine.
@@ -202,9 +240,12 @@ func (s *simulation) deleteNodes(nodes []*chattest.Node) {
 	var victim *chattest.Node
 	if s.rng.IntN(3) == 0 {
 		victim = s.randomMember()
+		time.Sleep(time.Duration(s.platform.IntN(2)) * discoveredWithin)
 		s.routeService(append([]*chattest.Node{victim}, nodes...))
 	}
-	s.stop(nodes, s.randomSpread(), victim)
+	if longest := s.stop(nodes, s.randomSpread(), victim); victim == nil && longest > handoverWithin {
+		s.history.recordViolation("a Drain has taken %v", longest)
+	}
 
 	s.members = slices.DeleteFunc(s.members, func(n *chattest.Node) bool { return slices.Contains(nodes, n) })
 	for _, n := range nodes {
@@ -234,21 +275,21 @@ func (s *simulation) checkHandover(leader cluster.Status, stopped []*chattest.No
 	}
 }
 
-// stop shuts nodes down, each at a random time within spread, and as a process
-// that ends with Close. victim may be nil, and is otherwise killed meanwhile.
-func (s *simulation) stop(nodes []*chattest.Node, spread time.Duration, victim *chattest.Node) {
-	s.log("stop %v within %v", nodeIDs(nodes), spread)
+// stop shuts nodes down, each at a random time within spread, and returns the
+// longest time of a Drain. victim may be nil, and is otherwise killed meanwhile.
+func (s *simulation) stop(nodes []*chattest.Node, spread time.Duration, victim *chattest.Node) time.Duration {
+	grace := []time.Duration{5 * time.Second, 10 * time.Second}[s.platform.IntN(2)]
+	s.log("stop %v within %v, with a grace period of %v", nodeIDs(nodes), spread, grace)
+
 	var stops sync.WaitGroup
-	for _, n := range nodes {
+	drains := make([]time.Duration, len(nodes))
+	for i, n := range nodes {
 		node := n.Node
 		delay := time.Duration(s.rng.Float64() * float64(spread))
-		drainsFirst := s.rng.IntN(2) == 0
+		hasOpenRequest := s.rng.IntN(3) == 0
 		stops.Go(func() {
 			time.Sleep(delay)
-			if drainsFirst {
-				_ = node.Drain(context.Background()) // fails if the node is killed
-			}
-			_ = node.Close() // likewise
+			drains[i] = terminate(node, n.Options, grace, hasOpenRequest)
 			s.load.close(n)
 		})
 	}
@@ -265,7 +306,27 @@ func (s *simulation) stop(nodes []*chattest.Node, spread time.Duration, victim *
 	if victim != nil {
 		s.kill(victim)
 	}
-	s.log("stopped %v", nodeIDs(nodes))
+	s.log("stopped %v, drained in %v", nodeIDs(nodes), drains)
+	return slices.Max(drains)
+}
+
+// terminate is an application that gets SIGTERM, and SIGKILL after the grace
+// period. An open request keeps it from reaching Close. The result is the time
+// of its Drain.
+func terminate(node *chat.Node, o chat.Options, grace time.Duration, hasOpenRequest bool) (drain time.Duration) {
+	untilKill, cancel := context.WithTimeout(context.Background(), grace)
+	defer cancel()
+
+	start := time.Now()
+	_ = node.Drain(untilKill) // fails if the node is killed
+	drain = time.Since(start)
+	if hasOpenRequest {
+		<-untilKill.Done()
+	}
+
+	o.Test.Crash.Store(untilKill.Err() != nil) // Close then skips all steps
+	_ = node.Close()                           // fails if the node is killed
+	return drain
 }
 
 // interrupt ends the process of a node, lets its machine vanish, or makes the

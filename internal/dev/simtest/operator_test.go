@@ -129,7 +129,7 @@ func (s *simulation) replaceDead(n *chattest.Node) {
 		s.remove(n)
 	}
 	s.join(false)
-	s.sleep(80 * time.Second) // the cluster replaces a voter after a minute
+	s.sleep(20 * time.Second) // the cluster replaces a voter after ten seconds
 	if order == 1 {
 		s.remove(n)
 	}

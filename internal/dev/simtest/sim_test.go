@@ -64,6 +64,8 @@ type simulation struct {
 	isUnattended bool // no operator runs a command
 	zoned        int  // nodes that have received a zone
 	user         *user
+	platform     *rand.Rand                   // for later additions, so that the regressions keep their schedules
+	joined       map[*chattest.Node]time.Time // when a node was first ready; zero for the first nodes
 }
 
 // singleNode stands for one node that no other node joins.
@@ -133,8 +135,10 @@ func simulate(t *testing.T, seed uint64, bootstrapNodes int, name string, schedu
 		removed: map[*chattest.Node]bool{},
 		retired: map[*chattest.Node]bool{},
 		stalls:  map[*chattest.Node]func(){},
+		joined:  map[*chattest.Node]time.Time{},
 
 		isUnattended: name == "fleets",
+		platform:     rand.New(rand.NewPCG(seed, 1)),
 	}
 	s.load = newLoad(s.history, seed)
 	if seed%4 < 2 {

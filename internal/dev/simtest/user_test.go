@@ -41,9 +41,9 @@ type user struct {
 	sent     int64 // guarded by turn
 	received atomic.Int64
 
-	// A node that crashes cannot name its successors, and all other nodes that the
-	// client knows may have been replaced. Only then does the client get what the
-	// guide advises: a name that leads to a running node.
+	// A node that crashes cannot name its successors. If those have joined only
+	// seconds ago, and all other nodes stop, the client gets what the guide
+	// advises: a name that leads to a running node.
 	service atomic.Pointer[string]
 }
 

@@ -59,12 +59,18 @@ type Info struct {
 	// Zone is the failure domain of the node, or empty.
 	Zone string `json:"-"`
 
+	// Proposing is true while the node makes an attempt to form a cluster.
+	Proposing bool `json:"-"`
+
 	// Draining is true if the node is shutting down.
 	Draining bool `json:"-"`
 
 	// MayStop has, on the leader, the server IDs of the draining nodes that need
 	// not wait for a handover of their vote any longer.
 	MayStop []string `json:"-"`
+
+	// Contacts has, on the leader, the results of its calls to the voters.
+	Contacts []Contact `json:"-"`
 
 	// MaxVoters is the largest number of voters that the node's options allow.
 	MaxVoters int `json:"-"`
@@ -108,6 +114,28 @@ type Info struct {
 	// Place tells the node's data directory from its copies, for the lease of
 	// the bucket.
 	Place string `json:"-"`
+
+	// Lease is what the node knows about the lease of the bucket.
+	Lease Lease `json:"-"`
+}
+
+// Contact is what followers learn from the leader about a voter, so that the
+// next leader need not begin anew to wait for a voter that has failed.
+type Contact struct {
+	ServerID   string
+	Silence    time.Duration // since the last response
+	Unanswered int           // failed calls since the last response
+}
+
+// Lease is what the leader learns from a follower about the lease of the bucket,
+// so that a leader without the bucket can choose a successor.
+type Lease struct {
+	// Time is when the last lease that the node has read was written, in whole
+	// milliseconds. It is zero if the node has read none.
+	Time time.Time
+	// IsOverdue is true if the node can read the lease, and the leader does not
+	// renew it.
+	IsOverdue bool
 }
 
 // Backup is what followers learn from the leader about the continuous backup,

@@ -1188,7 +1188,17 @@ type Node struct {
 	// The server IDs of the voters in the node's raft configuration.
 	Voters []string `protobuf:"bytes,24,rep,name=voters,proto3" json:"voters,omitempty"`
 	// The index of the last log entry that the node has stored.
-	LastIndex     uint64 `protobuf:"varint,25,opt,name=last_index,json=lastIndex,proto3" json:"last_index,omitempty"`
+	LastIndex uint64 `protobuf:"varint,25,opt,name=last_index,json=lastIndex,proto3" json:"last_index,omitempty"`
+	// True while the node makes an attempt to form a cluster.
+	Proposing bool `protobuf:"varint,26,opt,name=proposing,proto3" json:"proposing,omitempty"`
+	// On the leader, the results of its calls to the voters.
+	Contacts []*VoterContact `protobuf:"bytes,27,rep,name=contacts,proto3" json:"contacts,omitempty"`
+	// True if the node can read the lease of the bucket, and the leader does not
+	// renew that lease.
+	LeaseOverdue bool `protobuf:"varint,28,opt,name=lease_overdue,json=leaseOverdue,proto3" json:"lease_overdue,omitempty"`
+	// When the last lease that the node has read was written, in milliseconds
+	// since 1970. 0 if it has read none.
+	LeaseTimeMs   int64 `protobuf:"varint,29,opt,name=lease_time_ms,json=leaseTimeMs,proto3" json:"lease_time_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1398,6 +1408,97 @@ func (x *Node) GetLastIndex() uint64 {
 	return 0
 }
 
+func (x *Node) GetProposing() bool {
+	if x != nil {
+		return x.Proposing
+	}
+	return false
+}
+
+func (x *Node) GetContacts() []*VoterContact {
+	if x != nil {
+		return x.Contacts
+	}
+	return nil
+}
+
+func (x *Node) GetLeaseOverdue() bool {
+	if x != nil {
+		return x.LeaseOverdue
+	}
+	return false
+}
+
+func (x *Node) GetLeaseTimeMs() int64 {
+	if x != nil {
+		return x.LeaseTimeMs
+	}
+	return 0
+}
+
+// VoterContact is what the leader knows about a voter from its calls.
+type VoterContact struct {
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	ServerId string                 `protobuf:"bytes,1,opt,name=server_id,json=serverId,proto3" json:"server_id,omitempty"`
+	// The time since the last response.
+	SilenceMs int64 `protobuf:"varint,2,opt,name=silence_ms,json=silenceMs,proto3" json:"silence_ms,omitempty"`
+	// The number of failed calls since then.
+	Unanswered    uint32 `protobuf:"varint,3,opt,name=unanswered,proto3" json:"unanswered,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *VoterContact) Reset() {
+	*x = VoterContact{}
+	mi := &file_raftchat_peer_v1_peer_proto_msgTypes[23]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *VoterContact) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*VoterContact) ProtoMessage() {}
+
+func (x *VoterContact) ProtoReflect() protoreflect.Message {
+	mi := &file_raftchat_peer_v1_peer_proto_msgTypes[23]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use VoterContact.ProtoReflect.Descriptor instead.
+func (*VoterContact) Descriptor() ([]byte, []int) {
+	return file_raftchat_peer_v1_peer_proto_rawDescGZIP(), []int{23}
+}
+
+func (x *VoterContact) GetServerId() string {
+	if x != nil {
+		return x.ServerId
+	}
+	return ""
+}
+
+func (x *VoterContact) GetSilenceMs() int64 {
+	if x != nil {
+		return x.SilenceMs
+	}
+	return 0
+}
+
+func (x *VoterContact) GetUnanswered() uint32 {
+	if x != nil {
+		return x.Unanswered
+	}
+	return 0
+}
+
 // BackupProgress is what a node knows about the continuous backup. Most fields
 // are those of raftchat.admin.v1.BackupStatus, with times in milliseconds.
 type BackupProgress struct {
@@ -1427,7 +1528,7 @@ type BackupProgress struct {
 
 func (x *BackupProgress) Reset() {
 	*x = BackupProgress{}
-	mi := &file_raftchat_peer_v1_peer_proto_msgTypes[23]
+	mi := &file_raftchat_peer_v1_peer_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1439,7 +1540,7 @@ func (x *BackupProgress) String() string {
 func (*BackupProgress) ProtoMessage() {}
 
 func (x *BackupProgress) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_peer_v1_peer_proto_msgTypes[23]
+	mi := &file_raftchat_peer_v1_peer_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1452,7 +1553,7 @@ func (x *BackupProgress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupProgress.ProtoReflect.Descriptor instead.
 func (*BackupProgress) Descriptor() ([]byte, []int) {
-	return file_raftchat_peer_v1_peer_proto_rawDescGZIP(), []int{23}
+	return file_raftchat_peer_v1_peer_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *BackupProgress) GetWindowMs() int64 {
@@ -1547,7 +1648,7 @@ type SendSignalsRequest struct {
 
 func (x *SendSignalsRequest) Reset() {
 	*x = SendSignalsRequest{}
-	mi := &file_raftchat_peer_v1_peer_proto_msgTypes[24]
+	mi := &file_raftchat_peer_v1_peer_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1559,7 +1660,7 @@ func (x *SendSignalsRequest) String() string {
 func (*SendSignalsRequest) ProtoMessage() {}
 
 func (x *SendSignalsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_peer_v1_peer_proto_msgTypes[24]
+	mi := &file_raftchat_peer_v1_peer_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1572,7 +1673,7 @@ func (x *SendSignalsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SendSignalsRequest.ProtoReflect.Descriptor instead.
 func (*SendSignalsRequest) Descriptor() ([]byte, []int) {
-	return file_raftchat_peer_v1_peer_proto_rawDescGZIP(), []int{24}
+	return file_raftchat_peer_v1_peer_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *SendSignalsRequest) GetPresences() map[uint64]uint32 {
@@ -1611,7 +1712,7 @@ type Signal struct {
 
 func (x *Signal) Reset() {
 	*x = Signal{}
-	mi := &file_raftchat_peer_v1_peer_proto_msgTypes[25]
+	mi := &file_raftchat_peer_v1_peer_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1623,7 +1724,7 @@ func (x *Signal) String() string {
 func (*Signal) ProtoMessage() {}
 
 func (x *Signal) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_peer_v1_peer_proto_msgTypes[25]
+	mi := &file_raftchat_peer_v1_peer_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1636,7 +1737,7 @@ func (x *Signal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Signal.ProtoReflect.Descriptor instead.
 func (*Signal) Descriptor() ([]byte, []int) {
-	return file_raftchat_peer_v1_peer_proto_rawDescGZIP(), []int{25}
+	return file_raftchat_peer_v1_peer_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Signal) GetRoom() uint64 {
@@ -1682,7 +1783,7 @@ type SendSignalsResponse struct {
 
 func (x *SendSignalsResponse) Reset() {
 	*x = SendSignalsResponse{}
-	mi := &file_raftchat_peer_v1_peer_proto_msgTypes[26]
+	mi := &file_raftchat_peer_v1_peer_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1694,7 +1795,7 @@ func (x *SendSignalsResponse) String() string {
 func (*SendSignalsResponse) ProtoMessage() {}
 
 func (x *SendSignalsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_peer_v1_peer_proto_msgTypes[26]
+	mi := &file_raftchat_peer_v1_peer_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1707,7 +1808,7 @@ func (x *SendSignalsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SendSignalsResponse.ProtoReflect.Descriptor instead.
 func (*SendSignalsResponse) Descriptor() ([]byte, []int) {
-	return file_raftchat_peer_v1_peer_proto_rawDescGZIP(), []int{26}
+	return file_raftchat_peer_v1_peer_proto_rawDescGZIP(), []int{27}
 }
 
 var File_raftchat_peer_v1_peer_proto protoreflect.FileDescriptor
@@ -1775,7 +1876,7 @@ const file_raftchat_peer_v1_peer_proto_rawDesc = "" +
 	"\fProbeRequest\x12\x18\n" +
 	"\apadding\x18\x01 \x01(\fR\apadding\";\n" +
 	"\rProbeResponse\x12*\n" +
-	"\x04node\x18\x01 \x01(\v2\x16.raftchat.peer.v1.NodeR\x04node\"\xe1\x05\n" +
+	"\x04node\x18\x01 \x01(\v2\x16.raftchat.peer.v1.NodeR\x04node\"\x84\a\n" +
 	"\x04Node\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\x12\x1b\n" +
@@ -1806,7 +1907,18 @@ const file_raftchat_peer_v1_peer_proto_rawDesc = "" +
 	"\bmay_stop\x18\x17 \x03(\tR\amayStop\x12\x16\n" +
 	"\x06voters\x18\x18 \x03(\tR\x06voters\x12\x1d\n" +
 	"\n" +
-	"last_index\x18\x19 \x01(\x04R\tlastIndex\"\xd8\x02\n" +
+	"last_index\x18\x19 \x01(\x04R\tlastIndex\x12\x1c\n" +
+	"\tproposing\x18\x1a \x01(\bR\tproposing\x12:\n" +
+	"\bcontacts\x18\x1b \x03(\v2\x1e.raftchat.peer.v1.VoterContactR\bcontacts\x12#\n" +
+	"\rlease_overdue\x18\x1c \x01(\bR\fleaseOverdue\x12\"\n" +
+	"\rlease_time_ms\x18\x1d \x01(\x03R\vleaseTimeMs\"j\n" +
+	"\fVoterContact\x12\x1b\n" +
+	"\tserver_id\x18\x01 \x01(\tR\bserverId\x12\x1d\n" +
+	"\n" +
+	"silence_ms\x18\x02 \x01(\x03R\tsilenceMs\x12\x1e\n" +
+	"\n" +
+	"unanswered\x18\x03 \x01(\rR\n" +
+	"unanswered\"\xd8\x02\n" +
 	"\x0eBackupProgress\x12\x1b\n" +
 	"\twindow_ms\x18\x01 \x01(\x03R\bwindowMs\x12\x15\n" +
 	"\x06age_ms\x18\x02 \x01(\x03R\x05ageMs\x12\x1b\n" +
@@ -1864,7 +1976,7 @@ func file_raftchat_peer_v1_peer_proto_rawDescGZIP() []byte {
 	return file_raftchat_peer_v1_peer_proto_rawDescData
 }
 
-var file_raftchat_peer_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 28)
+var file_raftchat_peer_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 29)
 var file_raftchat_peer_v1_peer_proto_goTypes = []any{
 	(*TunnelRequest)(nil),        // 0: raftchat.peer.v1.TunnelRequest
 	(*TunnelResponse)(nil),       // 1: raftchat.peer.v1.TunnelResponse
@@ -1889,11 +2001,12 @@ var file_raftchat_peer_v1_peer_proto_goTypes = []any{
 	(*ProbeRequest)(nil),         // 20: raftchat.peer.v1.ProbeRequest
 	(*ProbeResponse)(nil),        // 21: raftchat.peer.v1.ProbeResponse
 	(*Node)(nil),                 // 22: raftchat.peer.v1.Node
-	(*BackupProgress)(nil),       // 23: raftchat.peer.v1.BackupProgress
-	(*SendSignalsRequest)(nil),   // 24: raftchat.peer.v1.SendSignalsRequest
-	(*Signal)(nil),               // 25: raftchat.peer.v1.Signal
-	(*SendSignalsResponse)(nil),  // 26: raftchat.peer.v1.SendSignalsResponse
-	nil,                          // 27: raftchat.peer.v1.SendSignalsRequest.PresencesEntry
+	(*VoterContact)(nil),         // 23: raftchat.peer.v1.VoterContact
+	(*BackupProgress)(nil),       // 24: raftchat.peer.v1.BackupProgress
+	(*SendSignalsRequest)(nil),   // 25: raftchat.peer.v1.SendSignalsRequest
+	(*Signal)(nil),               // 26: raftchat.peer.v1.Signal
+	(*SendSignalsResponse)(nil),  // 27: raftchat.peer.v1.SendSignalsResponse
+	nil,                          // 28: raftchat.peer.v1.SendSignalsRequest.PresencesEntry
 }
 var file_raftchat_peer_v1_peer_proto_depIdxs = []int32{
 	5,  // 0: raftchat.peer.v1.ForwardResponse.errors:type_name -> raftchat.peer.v1.CommandError
@@ -1901,36 +2014,37 @@ var file_raftchat_peer_v1_peer_proto_depIdxs = []int32{
 	22, // 2: raftchat.peer.v1.AdoptRequest.servers:type_name -> raftchat.peer.v1.Node
 	22, // 3: raftchat.peer.v1.JoinRequest.node:type_name -> raftchat.peer.v1.Node
 	22, // 4: raftchat.peer.v1.ProbeResponse.node:type_name -> raftchat.peer.v1.Node
-	23, // 5: raftchat.peer.v1.Node.backup:type_name -> raftchat.peer.v1.BackupProgress
-	27, // 6: raftchat.peer.v1.SendSignalsRequest.presences:type_name -> raftchat.peer.v1.SendSignalsRequest.PresencesEntry
-	25, // 7: raftchat.peer.v1.SendSignalsRequest.signals:type_name -> raftchat.peer.v1.Signal
-	0,  // 8: raftchat.peer.v1.TunnelService.Tunnel:input_type -> raftchat.peer.v1.TunnelRequest
-	3,  // 9: raftchat.peer.v1.PeerService.Forward:input_type -> raftchat.peer.v1.ForwardRequest
-	6,  // 10: raftchat.peer.v1.PeerService.ReadIndex:input_type -> raftchat.peer.v1.ReadIndexRequest
-	8,  // 11: raftchat.peer.v1.PeerService.GetStateHash:input_type -> raftchat.peer.v1.GetStateHashRequest
-	10, // 12: raftchat.peer.v1.PeerService.Backup:input_type -> raftchat.peer.v1.BackupRequest
-	12, // 13: raftchat.peer.v1.PeerService.CurrentTerm:input_type -> raftchat.peer.v1.CurrentTermRequest
-	14, // 14: raftchat.peer.v1.PeerService.Promise:input_type -> raftchat.peer.v1.PromiseRequest
-	16, // 15: raftchat.peer.v1.PeerService.Adopt:input_type -> raftchat.peer.v1.AdoptRequest
-	18, // 16: raftchat.peer.v1.PeerService.Join:input_type -> raftchat.peer.v1.JoinRequest
-	20, // 17: raftchat.peer.v1.PeerService.Probe:input_type -> raftchat.peer.v1.ProbeRequest
-	24, // 18: raftchat.peer.v1.PeerService.SendSignals:input_type -> raftchat.peer.v1.SendSignalsRequest
-	1,  // 19: raftchat.peer.v1.TunnelService.Tunnel:output_type -> raftchat.peer.v1.TunnelResponse
-	4,  // 20: raftchat.peer.v1.PeerService.Forward:output_type -> raftchat.peer.v1.ForwardResponse
-	7,  // 21: raftchat.peer.v1.PeerService.ReadIndex:output_type -> raftchat.peer.v1.ReadIndexResponse
-	9,  // 22: raftchat.peer.v1.PeerService.GetStateHash:output_type -> raftchat.peer.v1.GetStateHashResponse
-	11, // 23: raftchat.peer.v1.PeerService.Backup:output_type -> raftchat.peer.v1.BackupResponse
-	13, // 24: raftchat.peer.v1.PeerService.CurrentTerm:output_type -> raftchat.peer.v1.CurrentTermResponse
-	15, // 25: raftchat.peer.v1.PeerService.Promise:output_type -> raftchat.peer.v1.PromiseResponse
-	17, // 26: raftchat.peer.v1.PeerService.Adopt:output_type -> raftchat.peer.v1.AdoptResponse
-	19, // 27: raftchat.peer.v1.PeerService.Join:output_type -> raftchat.peer.v1.JoinResponse
-	21, // 28: raftchat.peer.v1.PeerService.Probe:output_type -> raftchat.peer.v1.ProbeResponse
-	26, // 29: raftchat.peer.v1.PeerService.SendSignals:output_type -> raftchat.peer.v1.SendSignalsResponse
-	19, // [19:30] is the sub-list for method output_type
-	8,  // [8:19] is the sub-list for method input_type
-	8,  // [8:8] is the sub-list for extension type_name
-	8,  // [8:8] is the sub-list for extension extendee
-	0,  // [0:8] is the sub-list for field type_name
+	24, // 5: raftchat.peer.v1.Node.backup:type_name -> raftchat.peer.v1.BackupProgress
+	23, // 6: raftchat.peer.v1.Node.contacts:type_name -> raftchat.peer.v1.VoterContact
+	28, // 7: raftchat.peer.v1.SendSignalsRequest.presences:type_name -> raftchat.peer.v1.SendSignalsRequest.PresencesEntry
+	26, // 8: raftchat.peer.v1.SendSignalsRequest.signals:type_name -> raftchat.peer.v1.Signal
+	0,  // 9: raftchat.peer.v1.TunnelService.Tunnel:input_type -> raftchat.peer.v1.TunnelRequest
+	3,  // 10: raftchat.peer.v1.PeerService.Forward:input_type -> raftchat.peer.v1.ForwardRequest
+	6,  // 11: raftchat.peer.v1.PeerService.ReadIndex:input_type -> raftchat.peer.v1.ReadIndexRequest
+	8,  // 12: raftchat.peer.v1.PeerService.GetStateHash:input_type -> raftchat.peer.v1.GetStateHashRequest
+	10, // 13: raftchat.peer.v1.PeerService.Backup:input_type -> raftchat.peer.v1.BackupRequest
+	12, // 14: raftchat.peer.v1.PeerService.CurrentTerm:input_type -> raftchat.peer.v1.CurrentTermRequest
+	14, // 15: raftchat.peer.v1.PeerService.Promise:input_type -> raftchat.peer.v1.PromiseRequest
+	16, // 16: raftchat.peer.v1.PeerService.Adopt:input_type -> raftchat.peer.v1.AdoptRequest
+	18, // 17: raftchat.peer.v1.PeerService.Join:input_type -> raftchat.peer.v1.JoinRequest
+	20, // 18: raftchat.peer.v1.PeerService.Probe:input_type -> raftchat.peer.v1.ProbeRequest
+	25, // 19: raftchat.peer.v1.PeerService.SendSignals:input_type -> raftchat.peer.v1.SendSignalsRequest
+	1,  // 20: raftchat.peer.v1.TunnelService.Tunnel:output_type -> raftchat.peer.v1.TunnelResponse
+	4,  // 21: raftchat.peer.v1.PeerService.Forward:output_type -> raftchat.peer.v1.ForwardResponse
+	7,  // 22: raftchat.peer.v1.PeerService.ReadIndex:output_type -> raftchat.peer.v1.ReadIndexResponse
+	9,  // 23: raftchat.peer.v1.PeerService.GetStateHash:output_type -> raftchat.peer.v1.GetStateHashResponse
+	11, // 24: raftchat.peer.v1.PeerService.Backup:output_type -> raftchat.peer.v1.BackupResponse
+	13, // 25: raftchat.peer.v1.PeerService.CurrentTerm:output_type -> raftchat.peer.v1.CurrentTermResponse
+	15, // 26: raftchat.peer.v1.PeerService.Promise:output_type -> raftchat.peer.v1.PromiseResponse
+	17, // 27: raftchat.peer.v1.PeerService.Adopt:output_type -> raftchat.peer.v1.AdoptResponse
+	19, // 28: raftchat.peer.v1.PeerService.Join:output_type -> raftchat.peer.v1.JoinResponse
+	21, // 29: raftchat.peer.v1.PeerService.Probe:output_type -> raftchat.peer.v1.ProbeResponse
+	27, // 30: raftchat.peer.v1.PeerService.SendSignals:output_type -> raftchat.peer.v1.SendSignalsResponse
+	20, // [20:31] is the sub-list for method output_type
+	9,  // [9:20] is the sub-list for method input_type
+	9,  // [9:9] is the sub-list for extension type_name
+	9,  // [9:9] is the sub-list for extension extendee
+	0,  // [0:9] is the sub-list for field type_name
 }
 
 func init() { file_raftchat_peer_v1_peer_proto_init() }
@@ -1944,7 +2058,7 @@ func file_raftchat_peer_v1_peer_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_raftchat_peer_v1_peer_proto_rawDesc), len(file_raftchat_peer_v1_peer_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   28,
+			NumMessages:   29,
 			NumExtensions: 0,
 			NumServices:   2,
 		},

@@ -212,7 +212,7 @@ func (d *demo) checkServers(s cluster.Status) {
 	case standbys == 0:
 		d.report(e, "%d voters: the cluster %s", s.Voters, ctl.DescribeTolerance(s.FailuresTolerated))
 	default:
-		d.report(e, "%d voters, %d on standby to replace a voter that is down for a minute", s.Voters, standbys)
+		d.report(e, "%d voters, %d on standby to replace a voter that is down for ten seconds", s.Voters, standbys)
 	}
 	d.voters = s.Voters
 	d.standbys = standbys
