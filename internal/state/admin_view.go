@@ -9,31 +9,69 @@ import (
 // The lists in this file are for operators.
 
 // ManagedRooms calls f for each room whose ID is greater than above, until f
-// returns false. A direct room has its users in OtherMembers. If account is not
-// 0, it calls f for the rooms in which this account has a role instead. The rooms
-// have no LastMessage. ManagedRooms examines at most limit rooms. next is the
-// value of above for the following call, and 0 at the end.
+// returns false. A direct room has its users in OtherMembers. The rooms have no
+// LastMessage. ManagedRooms examines at most limit rooms. next is the value of
+// above for the following call, and 0 at the end.
+//
+// If account is not 0, it calls f only for the rooms in which this account has a
+// role, and for those in which its erasure may remove something.
 func (v *View) ManagedRooms(account, above uint64, limit int, f func(Room) bool) (next uint64, err error) {
-	prefix := kindPrefix(keyRoom)
 	if account != 0 {
-		prefix = memberPrefix(account)
+		return v.managedRoomsOf(account, above, limit, f)
 	}
 
-	return v.scanIDs(prefix, above, limit, func(id uint64, _ []byte) bool {
+	return v.scanIDs(kindPrefix(keyRoom), above, limit, func(id uint64, _ []byte) bool {
 		rec := v.room(id)
 		if !isManaged(rec) {
 			return true
 		}
 
 		r := newRoom(id, rec, v.details(id))
-		if account != 0 {
-			r.Role = roleOf(rec, account, v.member(account, id))
-			r.Peer = v.accountName(directPeer(rec, account))
-		} else if rec.Kind == DirectRoom {
+		if rec.Kind == DirectRoom {
 			r.OtherMembers = v.otherMembers(id, 0)
 		}
-		return r.Role == RoleNone || f(r)
+		return f(r)
 	})
+}
+
+// managedRoomsOf merges the two lists in which an erasure finds rooms; see
+// [View.FormerRooms].
+func (v *View) managedRoomsOf(account, above uint64, limit int, f func(Room) bool) (next uint64, err error) {
+	var ids []uint64
+	more := false
+	for _, prefix := range [][]byte{memberPrefix(account), requestedPrefix(account)} {
+		last, _ := v.scanIDs(prefix, above, limit, func(id uint64, _ []byte) bool { // v.err has the error
+			ids = append(ids, id)
+			return true
+		})
+		more = more || last != 0
+	}
+	slices.Sort(ids)
+	ids = slices.Compact(ids)
+
+	for i, id := range ids {
+		r, isListed := v.managedRoomOf(account, id)
+		isEnough := (isListed && !f(r)) || i+1 == limit
+		if isEnough && (more || i+1 < len(ids)) {
+			return id, v.err
+		}
+	}
+	return 0, v.err
+}
+
+func (v *View) managedRoomOf(account, id uint64) (r Room, isListed bool) {
+	rec := v.room(id)
+	if !isManaged(rec) {
+		return r, false
+	}
+
+	m := v.member(account, id)
+	r = newRoom(id, rec, v.details(id))
+	r.Role = roleOf(rec, account, m)
+	r.Peer = v.accountName(directPeer(rec, account))
+
+	hasContent := m.GetAppearedIndex() != 0 || m.GetPostedIndex() != 0 || v.has(requestedKey(account, id))
+	return r, r.Role != RoleNone || hasContent
 }
 
 // HasRoom reports whether a room exists, and is neither deleted nor a thread.

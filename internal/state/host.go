@@ -25,7 +25,7 @@ func (t *tx) ensureRoom(c *EnsureRoom) *Result {
 	if r := checkEnsureRoom(c); r != nil {
 		return r
 	}
-	members, r := t.findMembers(c.Members)
+	members, r := t.findMembers(c)
 	if r != nil {
 		return r
 	}
@@ -84,19 +84,31 @@ func checkEnsureRoom(c *EnsureRoom) *Result {
 	return cmp.Or(checkDetails(details), checkRules(c.Rules))
 }
 
-// findMembers returns the accounts with some names. It skips deleted accounts,
-// because the application's database may still have them.
-func (t *tx) findMembers(names []string) (accounts []uint64, rejection *Result) {
-	for _, name := range names {
+// findMembers returns the accounts of the members.
+func (t *tx) findMembers(c *EnsureRoom) (accounts []uint64, rejection *Result) {
+	for _, name := range c.Members {
 		account, _, r := t.findAccount(name)
 		switch {
 		case r == nil:
 			accounts = append(accounts, account)
-		case !t.isDeletedName(name):
+		case !t.skipsMember(c, name):
 			return nil, r
 		}
 	}
 	return accounts, nil
+}
+
+// SkipsMember reports whether a command continues without a member who has no
+// account.
+func (v *View) SkipsMember(c *EnsureRoom, name string) (bool, error) {
+	return v.skipsMember(c, name), v.err
+}
+
+// skipsMember is true for a deleted account, because the application's database
+// may still have it. No missing account may prevent a removal either. But an
+// invented ID must not create a room.
+func (r *reader) skipsMember(c *EnsureRoom, name string) bool {
+	return r.isDeletedName(name) || (c.RemoveOthers && r.roomByKey(Host, c.Key) != 0)
 }
 
 // removeOthers ends all memberships in a room but those of some accounts, and
@@ -119,8 +131,7 @@ func (t *tx) removeOthers(room uint64, rec *fsmpb.Room, staying []uint64) (rejec
 // updateKeyedRoom writes and announces a room if the command changes it. A new
 // room always changes, because it has no rules yet.
 func (t *tx) updateKeyedRoom(room uint64, rec *fsmpb.Room, c *EnsureRoom) {
-	rules := proto.CloneOf(cmp.Or(c.Rules, rec.Rules, &Rules{}))
-	rules.Invite = cmp.Or(rules.Invite, fsmpb.Role_ROLE_NOBODY)
+	rules := keyedRules(cmp.Or(c.Rules, rec.Rules, &Rules{}))
 
 	former := t.details(room)
 	details := proto.CloneOf(former)
@@ -143,6 +154,14 @@ func (t *tx) updateKeyedRoom(room uint64, rec *fsmpb.Room, c *EnsureRoom) {
 	}
 	t.setRules(room, rec, rules)
 	t.recordRoom(room, rec, details)
+}
+
+// keyedRules returns a copy of rules, with the default of a room with a key: only
+// the application adds members.
+func keyedRules(rules *Rules) *Rules {
+	rules = proto.CloneOf(rules)
+	rules.Invite = cmp.Or(rules.Invite, fsmpb.Role_ROLE_NOBODY)
+	return rules
 }
 
 // orderEnsureRoom rejects a late command that would undo a newer one, and

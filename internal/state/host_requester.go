@@ -78,9 +78,18 @@ func (t *tx) setRequester(a *access, msg *fsmpb.Message) (rejection *Result) {
 		// A bot may pass on an anonymous message, so readers learn the
 		// requester only where it is obvious.
 		msg.ShowsRequester = r == msg.Payer && (r == question.GetSender() || r == directPeer(a.parent, t.account))
-		t.set(requestedKey(r, a.room), nil)
+		t.recordRequest(r, a.room, a.rec)
 	}
 	return nil
+}
+
+// recordRequest stores that a room or a thread has a message on behalf of an
+// account. The room of a thread is listed too, for [View.ManagedRooms].
+func (t *tx) recordRequest(account, room uint64, rec *fsmpb.Room) {
+	t.set(requestedKey(account, room), nil)
+	if rec.Parent != 0 {
+		t.set(requestedKey(account, rec.Parent), nil)
+	}
 }
 
 // askerOf returns the user who has requested or sent a message, or 0. The

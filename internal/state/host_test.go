@@ -82,11 +82,12 @@ func TestEnsureRoom_RemoveOthers(t *testing.T) {
 	h.mustApply(Actor{}, &AdminDeleteAccount{Name: "deleted"})
 
 	h.checkRejected(Actor{}, nil, &EnsureRoom{Key: "k", Topic: new("x"), RemoveOthers: true}, chaterr.ErrInvalid)
-	h.checkRejected(Actor{}, nil, &EnsureRoom{Key: "k", Members: []string{"nobody"}, RemoveOthers: true}, chaterr.ErrNoSuchUser)
+	h.checkRejected(Actor{}, nil, &EnsureRoom{Key: "k", Members: []string{"nobody"}}, chaterr.ErrNoSuchUser)
+	h.checkRejected(Actor{}, nil, &EnsureRoom{Key: "new", Members: []string{"nobody"}, RemoveOthers: true}, chaterr.ErrNoSuchUser)
 
 	h.events = nil
 	members = strings.Fields("deleted buyer tom reader former welcome banned")
-	replace := &EnsureRoom{Key: "k", Topic: new("for Tom"), Members: members, RemoveOthers: true}
+	replace := &EnsureRoom{Key: "k", Topic: new("for Tom"), Members: append([]string{"nobody"}, members...), RemoveOthers: true}
 	h.mustApply(Actor{}, replace)
 	want := []Role{RoleModerator, RoleMember, RoleReader, RoleMember, RoleMember, RoleBanned}
 	assert.Equal(t, want, h.rolesIn(room, members[1:]...))

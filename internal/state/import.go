@@ -2,6 +2,7 @@ package state
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 
 	"example.com/chat/internal/base/cursor"
@@ -22,17 +23,18 @@ type (
 // The outcomes of an imported message, membership or account. The first four
 // mean that it was added.
 const (
-	ImportAdded         = fsmpb.ImportOutcome_IMPORT_OUTCOME_UNSPECIFIED
-	ImportWithoutReply  = fsmpb.ImportOutcome_IMPORT_OUTCOME_WITHOUT_REPLY
-	ImportWithoutThread = fsmpb.ImportOutcome_IMPORT_OUTCOME_WITHOUT_THREAD
-	ImportWithoutPin    = fsmpb.ImportOutcome_IMPORT_OUTCOME_WITHOUT_PIN
-	ImportExists        = fsmpb.ImportOutcome_IMPORT_OUTCOME_EXISTS
-	ImportOutOfOrder    = fsmpb.ImportOutcome_IMPORT_OUTCOME_OUT_OF_ORDER
-	ImportFromFuture    = fsmpb.ImportOutcome_IMPORT_OUTCOME_FROM_FUTURE
-	ImportLive          = fsmpb.ImportOutcome_IMPORT_OUTCOME_LIVE
-	ImportRoomDeleted   = fsmpb.ImportOutcome_IMPORT_OUTCOME_ROOM_DELETED
-	ImportUserDeleted   = fsmpb.ImportOutcome_IMPORT_OUTCOME_USER_DELETED
-	ImportNotInRoom     = fsmpb.ImportOutcome_IMPORT_OUTCOME_NOT_IN_ROOM
+	ImportAdded          = fsmpb.ImportOutcome_IMPORT_OUTCOME_UNSPECIFIED
+	ImportWithoutReply   = fsmpb.ImportOutcome_IMPORT_OUTCOME_WITHOUT_REPLY
+	ImportWithoutThread  = fsmpb.ImportOutcome_IMPORT_OUTCOME_WITHOUT_THREAD
+	ImportWithoutPin     = fsmpb.ImportOutcome_IMPORT_OUTCOME_WITHOUT_PIN
+	ImportExists         = fsmpb.ImportOutcome_IMPORT_OUTCOME_EXISTS
+	ImportOutOfOrder     = fsmpb.ImportOutcome_IMPORT_OUTCOME_OUT_OF_ORDER
+	ImportFromFuture     = fsmpb.ImportOutcome_IMPORT_OUTCOME_FROM_FUTURE
+	ImportLive           = fsmpb.ImportOutcome_IMPORT_OUTCOME_LIVE
+	ImportRoomDeleted    = fsmpb.ImportOutcome_IMPORT_OUTCOME_ROOM_DELETED
+	ImportUserDeleted    = fsmpb.ImportOutcome_IMPORT_OUTCOME_USER_DELETED
+	ImportNotInRoom      = fsmpb.ImportOutcome_IMPORT_OUTCOME_NOT_IN_ROOM
+	ImportSenderReplaced = fsmpb.ImportOutcome_IMPORT_OUTCOME_SENDER_REPLACED
 )
 
 // ImportCost returns the work to import a message, in the unit of [Cost].
@@ -58,7 +60,8 @@ type importer struct {
 	accounts  []uint64 // of command.Users; 0 until an account is needed
 	position  Position // of all new messages
 	newKeys   []uint64
-	rejection *Result // of the first file that a message may not use
+	sentSeqs  map[uint64]uint64 // the new Member.SentSeq, by account
+	rejection *Result           // of the first file that a message may not use
 }
 
 // importMessages adds old messages and memberships to a room, or else accounts to
@@ -69,7 +72,7 @@ func (t *tx) importMessages(c *ImportMessages) *Result {
 		return r
 	}
 
-	im := importer{tx: t, command: c, accounts: make([]uint64, len(c.Users))}
+	im := importer{tx: t, command: c, accounts: make([]uint64, len(c.Users)), sentSeqs: map[uint64]uint64{}}
 	if len(c.Accounts) > 0 {
 		return im.importAccounts()
 	}
@@ -81,6 +84,7 @@ func (t *tx) importMessages(c *ImportMessages) *Result {
 	filter := &t.batch.state.importFilter
 	filter.beginImport(im.room.id, im.room.rec.ImportedSeq == 0, im.nowMS)
 	im.loadPlaces(c, filter)
+	im.loadUsers(t.batch.meta, c)
 
 	r := &Result{Room: im.room.id}
 	for _, m := range c.Messages {
@@ -242,17 +246,31 @@ func (im *importer) openRoom() (r *Result) {
 		im.rememberSource(roomSourceKey(meta, c), id)
 	}
 	for _, user := range members {
-		// A room without messages takes its members in each run, which must
-		// not bring a deleted member back.
-		if rec.LastSeq > 0 || (!isNew && im.isDeletedUser(meta, c.Users[user])) {
+		// A room takes its members in each run until it is live, which must not
+		// bring a deleted member back.
+		if im.isLive(im.room) || (!isNew && im.findUser(meta, c, user).isDeleted) {
 			continue
 		}
-		account := im.rememberUser(user)
-		if r == nil && im.member(account, id) == nil {
-			r = im.ensureMember(id, rec, account, 0)
+		if r := im.addListedMember(im.rememberUser(user)); r != nil {
+			return r
 		}
 	}
-	return r
+	return nil
+}
+
+// addListedMember makes an account a member who reads all messages, unless it has
+// had a role in the room.
+func (im *importer) addListedMember(account uint64) (rejection *Result) {
+	room := im.room
+	former := im.member(account, room.id)
+	switch {
+	case former != nil && hasTakenPart(former):
+	case !im.mayJoin(account, room.rec):
+		return tooManyLargeRooms(im.accountName(account))
+	default:
+		im.addMemberAt(room.id, room.rec, account, former, 0, true)
+	}
+	return nil
 }
 
 // describeRoom completes a room that the import has just created.
@@ -268,7 +286,11 @@ func (im *importer) describeRoom(c *ImportedDetails) (rejection *Result) {
 	details.AvatarUri = c.AvatarUri
 	details.AvatarFromHost = c.AvatarFromHost
 	details.Data = c.Data
-	if c.Rules != nil {
+	switch {
+	case c.Rules == nil:
+	case room.rec.Keyed:
+		im.setRules(room.id, room.rec, keyedRules(c.Rules))
+	default:
 		im.setRules(room.id, room.rec, c.Rules)
 	}
 
@@ -293,7 +315,8 @@ func (im *importer) openDirectRoom(room uint64, first, second uint32) uint64 {
 	return room
 }
 
-// rememberUser is ensureAccount for a member. See isDeletedUser.
+// rememberUser is ensureAccount for a member, whom a later import must not
+// bring back after a deletion.
 func (im *importer) rememberUser(user uint32) uint64 {
 	account := im.ensureAccount(user)
 	if im.activeAccount(account) != nil { // and not deleted at the source
@@ -313,6 +336,9 @@ func (im *importer) createNamedRoom() (room uint64, rejection *Result) {
 	kind := PrivateRoom
 	if c.Public {
 		kind = PublicRoom
+		if c.ExportTimeMs != 0 { // a move may have deleted this very room
+			im.releaseName(roomSkeletonHash(c.Name, c.Skeleton))
+		}
 		if !im.takeRoomName(room, 0, details, c.Name, c.Skeleton) {
 			return 0, newRejection(fsmpb.Reason_REASON_NAME_TAKEN)
 		}
@@ -340,8 +366,8 @@ func (im *importer) ensureAccount(user uint32) uint64 {
 		}
 	}
 
-	if u.Key != 0 {
-		im.rememberSource(accountSourceKey(im.batch.meta, im.accounts[user]), u.Key)
+	if k := accountSourceKey(im.batch.meta, im.accounts[user]); u.Key != 0 && !im.has(k) {
+		im.setID(k, u.Key)
 	}
 	return im.accounts[user]
 }
@@ -356,10 +382,11 @@ func (im *importer) addMessage(m *ImportedMessage) ImportOutcome {
 	case max(m.TimeMs, m.UpdateTimeMs) > im.nowMS:
 		return ImportFromFuture
 	case m.ThreadRoot == 0 || to != im.room:
-	case m.ThreadRoot != m.Key && im.mayHaveExpired(to.rec.ImportedTimeMs):
-		// The retention has removed the root during the import. In the room, the
-		// reply would put all older messages that follow it out of order.
-		im.appendMessage(to, &ImportedMessage{Key: m.ThreadRoot, TimeMs: to.rec.ImportedTimeMs, Deleted: true})
+	case m.ThreadRoot != m.Key && (im.command.ExportTimeMs != 0 || im.mayHaveExpired(to.rec.ImportedTimeMs)):
+		// The retention has removed the root during the import, or its sender was
+		// deleted. In the room, the reply would put all older messages that follow
+		// it out of order.
+		im.appendMessage(to, &ImportedMessage{Key: m.ThreadRoot, TimeMs: cmp.Or(to.rec.ImportedTimeMs, to.rec.CreateTimeMs), Deleted: true})
 		to = im.openThread(im.places[m.ThreadRoot])
 	default:
 		outcome = ImportWithoutThread
@@ -431,6 +458,7 @@ func (im *importer) fillMessage(to *conversation, seq uint64, msg *fsmpb.Message
 	if hasSender(m) {
 		msg.Sender = im.ensureAccount(m.Sender)
 		im.addAuthor(to, msg.Sender)
+		im.sentSeqs[msg.Sender] = max(im.sentSeqs[msg.Sender], cmp.Or(to.rec.RootSeq, seq))
 	}
 
 	im.adoptFiles(msg.Sender, filesOf(m.Attachments))
@@ -451,7 +479,7 @@ func (im *importer) fillMessage(to *conversation, seq uint64, msg *fsmpb.Message
 		if m.ShowsRequester { // the user can then delete it; see mayDelete
 			msg.Payer = requester
 		}
-		im.set(requestedKey(requester, to.id), nil)
+		im.recordRequest(requester, to.id, to.rec)
 	}
 
 	opened := &openedMessage{access: access{room: to.id, rec: to.rec}, seq: seq, Message: msg}
@@ -519,6 +547,9 @@ func (im *importer) addReactions(m *openedMessage, to *conversation, reactions [
 	own := map[uint64][]string{}
 	for _, r := range reactions {
 		for _, user := range r.Users {
+			if im.isDeletedUser(user) {
+				continue
+			}
 			account := im.ensureAccount(user)
 			keys := own[account]
 			if len(keys) == MaxOwnReactions || slices.Contains(keys, r.Key) ||
@@ -540,8 +571,16 @@ func (im *importer) addReactions(m *openedMessage, to *conversation, reactions [
 	}
 }
 
-// writeMessages writes the new places, the changed threads and the room.
+// writeMessages writes the senders, the new places, the changed threads and the
+// room.
 func (im *importer) writeMessages() {
+	for _, account := range slices.Sorted(maps.Keys(im.sentSeqs)) {
+		a, _ := im.hostAccess(account, im.room.id) // openRoom has checked the room
+		if a.raiseSentSeq(im.sentSeqs[account]) {
+			im.putMember(&a)
+		}
+	}
+
 	slices.Sort(im.newKeys)
 	for _, k := range im.newKeys {
 		im.put(im.newImportedKey(im.room.id, k), im.places[k])

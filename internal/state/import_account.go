@@ -32,7 +32,7 @@ func (im *importer) importAccounts() *Result {
 
 	r := &Result{}
 	for _, c := range im.command.Accounts {
-		outcome := im.accountOutcome(meta, im.command.Users[c.User])
+		outcome := im.accountOutcome(meta, im.command, c.User)
 		r.ImportOutcomes = append(r.ImportOutcomes, outcome)
 		switch {
 		case outcome == ImportUserDeleted:
@@ -53,11 +53,11 @@ func (im *importer) importAccounts() *Result {
 }
 
 // accountOutcome returns what an import does with the account of a user.
-func (r *reader) accountOutcome(meta *fsmpb.Meta, u *ImportedUser) ImportOutcome {
+func (r *reader) accountOutcome(meta *fsmpb.Meta, c *ImportMessages, user uint32) ImportOutcome {
 	switch {
-	case r.isDeletedUser(meta, u):
+	case r.findUser(meta, c, user).isDeleted:
 		return ImportUserDeleted
-	case r.importedAccount(meta, u.Name) != 0:
+	case r.importedAccount(meta, c.Users[user].Name) != 0:
 		return ImportExists
 	default:
 		return ImportAdded
@@ -111,20 +111,19 @@ func pastTime(timeMS, nowMS int64) int64 {
 	return min(timeMS, nowMS)
 }
 
-// blockImported lets an account block some users. It does so once for each
-// list, so that a second import brings back no block that the user has ended.
+// blockImported lets an account block some users. It does so once for each pair
+// of accounts, so that a second import brings back no block that the user has
+// ended.
 func (im *importer) blockImported(account uint64, names []string) {
 	meta := im.batch.meta
-	parts := append([]string{"blocks", strconv.FormatUint(account, 10)}, names...)
-	k := importSourceKey(sourceHash(meta, parts...))
-	if len(names) == 0 || im.has(k) {
-		return
-	}
-	im.setID(k, account)
-
 	im.account = account
 	for _, name := range names {
-		im.setBlock(im.importedAccount(meta, name), false) // it skips a missing user
+		other := im.importedAccount(meta, name)
+		k := importSourceKey(sourceHash(meta, "block", strconv.FormatUint(account, 10), strconv.FormatUint(other, 10)))
+		if other != 0 && !im.has(k) {
+			im.setID(k, account)
+			im.setBlock(other, false)
+		}
 	}
 	im.account = 0
 }

@@ -35,7 +35,7 @@ func (im *importer) addMembership(c *ImportedMembership) ImportOutcome {
 	}
 	isThread := c.ThreadRoot != 0
 	lacksThread := isThread && (to == im.room || to.id == 0)
-	if lacksThread || im.isDeletedUser(im.batch.meta, im.command.Users[c.User]) {
+	if lacksThread || im.findUser(im.batch.meta, im.command, c.User).isDeleted {
 		return ImportExists
 	}
 

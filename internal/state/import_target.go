@@ -17,10 +17,19 @@ type importTarget struct {
 	// in order, so places has them all during the command.
 	places map[uint64]*fsmpb.Imported
 
+	// users is nil unless the command comes from an export.
+	users []exportedUser
+
 	room *conversation
 	// The records of threads and their roots are written once, at the end.
 	threads      []*conversation
 	threadByRoot map[uint64]*conversation
+}
+
+// exportedUser is what the state knows about a user of an export.
+type exportedUser struct {
+	account   uint64 // 0 if there is none yet
+	isDeleted bool   // since an import of this export, or of a newer one
 }
 
 // conversation is a room or a thread that receives imported messages.
@@ -45,8 +54,15 @@ func newImportTarget(r *reader, nowMS int64, room uint64, rec *fsmpb.Room) impor
 // checkMessage returns the room or thread of a message and ImportAdded, or else
 // the reason why the message does not fit to the earlier ones.
 func (im *importTarget) checkMessage(m *ImportedMessage) (to *conversation, outcome ImportOutcome) {
-	if im.places[m.Key] != nil || im.mayHaveExpired(m.TimeMs) {
+	switch place := im.places[m.Key]; {
+	case im.mayHaveExpired(m.TimeMs):
 		return nil, ImportExists
+	case place != nil && im.hasFormerSender(m, place):
+		return nil, ImportSenderReplaced
+	case place != nil:
+		return nil, ImportExists
+	case hasSender(m) && im.isDeletedUser(m.Sender):
+		return nil, ImportUserDeleted
 	}
 
 	to = im.room
@@ -60,6 +76,34 @@ func (im *importTarget) checkMessage(m *ImportedMessage) (to *conversation, outc
 		return nil, ImportOutOfOrder
 	}
 	return to, ImportAdded
+}
+
+// hasFormerSender reports whether the room has a message of an export under a
+// deleted account, whose user the export brings back. The message may be erased,
+// and so must not count as arrived.
+func (im *importTarget) hasFormerSender(m *ImportedMessage, place *fsmpb.Imported) bool {
+	if im.users == nil || !hasSender(m) || im.isDeletedUser(m.Sender) {
+		return false
+	}
+
+	stored := im.source.message(cmp.Or(place.Thread, im.room.id), place.Seq).GetSender()
+	isSame := stored != 0 && stored == im.users[m.Sender].account
+	return !isSame && im.source.activeAccount(stored) == nil
+}
+
+func (im *importTarget) isDeletedUser(user uint32) bool {
+	return im.users != nil && im.users[user].isDeleted
+}
+
+// loadUsers looks the users of an export up.
+func (im *importTarget) loadUsers(meta *fsmpb.Meta, c *ImportMessages) {
+	if c.ExportTimeMs == 0 {
+		return
+	}
+	for i, u := range c.Users {
+		isDeleted := im.source.findUser(meta, c, uint32(i)).isDeleted
+		im.users = append(im.users, exportedUser{im.source.importedAccount(meta, u.Name), isDeleted})
+	}
 }
 
 // isLive reports whether the room, or a conversation in it, has a message that
@@ -147,7 +191,7 @@ func (v *View) CheckImport(c *ImportMessages) ([]ImportOutcome, error) {
 	room, isDeleted := v.findImportRoom(v.meta, c)
 	rec := v.room(room)
 	for _, a := range c.Accounts {
-		outcomes = append(outcomes, v.accountOutcome(v.meta, c.Users[a.User]))
+		outcomes = append(outcomes, v.accountOutcome(v.meta, c, a.User))
 	}
 
 	switch {
@@ -155,18 +199,45 @@ func (v *View) CheckImport(c *ImportMessages) ([]ImportOutcome, error) {
 		return rejectImport(c).ImportOutcomes, v.err
 	case len(v.doubtfulUsers(v.meta, c)) > 0,
 		room == 0 && v.roomByKey(Host, c.RoomKey) != 0,
-		room == 0 && c.Public && v.has(skeletonKey(roomSkeletonHash(c.Name, c.Skeleton))):
+		room == 0 && c.Public && v.isNameTakenForImport(c):
 		return nil, chaterr.ErrNameTaken
-	case room == 0:
+	case len(c.Accounts) > 0:
 		return outcomes, v.err
+	case room == 0:
+		rec = &fsmpb.Room{}
 	case !isManaged(rec):
 		return nil, cmp.Or(v.err, chaterr.ErrNoSuchRoom)
 	}
 
 	target := newImportTarget(&v.reader, v.meta.TimeMs, room, rec)
-	target.loadPlaces(c, &importFilter{})
+	target.loadUsers(v.meta, c)
+	if room != 0 {
+		target.loadPlaces(c, &importFilter{})
+	}
 	for i, m := range c.Messages {
 		_, outcomes[i] = target.checkMessage(m)
 	}
 	return outcomes, v.err
+}
+
+// isNameTakenForImport reports whether a command cannot create its public room.
+// Only an export may take a name that is held.
+func (r *reader) isNameTakenForImport(c *ImportMessages) bool {
+	rec := r.skeleton(roomSkeletonHash(c.Name, c.Skeleton))
+	return rec.Names > 0 || (rec.DeleteTimeMs != nil && c.ExportTimeMs == 0)
+}
+
+// ImportAddsMembers reports whether a command would give a new member to a room
+// that has messages.
+func (v *View) ImportAddsMembers(c *ImportMessages) bool {
+	room, _ := v.findImportRoom(v.meta, c)
+	rec := v.room(room)
+	if rec.GetLastSeq() == 0 || rec.LastSeq > rec.ImportedSeq {
+		return false
+	}
+
+	return slices.ContainsFunc(c.Members, func(user uint32) bool {
+		former := v.member(v.accountID(c.Users[user].Name), room)
+		return (former == nil || !hasTakenPart(former)) && !v.findUser(v.meta, c, user).isDeleted
+	})
 }

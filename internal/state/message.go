@@ -76,7 +76,7 @@ func (t *tx) addMessage(a *access, c *SendMessage) *Result {
 	if r := t.attachFiles(a.room, a.rec.LastSeq+1, msg, c.Attachments); r != nil {
 		return r
 	}
-	t.recordAppearance(a)
+	t.recordSender(a)
 	t.setContent(a.room, msg, c, sightOf(c.HideAudience))
 
 	isMember := !a.parentMember.Left

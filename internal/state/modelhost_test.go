@@ -40,6 +40,9 @@ func (m *model) isDeletedName(name string) bool {
 
 func (m *model) ensureRoom(p *EnsureRoom, r *Result) fsmpb.Reason {
 	members := slices.DeleteFunc(slices.Clone(p.Members), m.isDeletedName)
+	if p.RemoveOthers && m.roomByKey(p.Key) != 0 {
+		members = slices.DeleteFunc(members, func(name string) bool { return m.accountIDs[name] == 0 })
+	}
 	switch {
 	case p.RemoveOthers && len(p.Members) == 0:
 		return fsmpb.Reason_REASON_INVALID

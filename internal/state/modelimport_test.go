@@ -125,15 +125,16 @@ func (m *model) importMessages(p *ImportMessages, r *Result) fsmpb.Reason {
 	}
 
 	for _, user := range p.Members {
-		if len(room.messages) > 0 || room.isDirect() || (!isNew && m.isDeletedUser(p.Users[user].Name)) {
+		if room.isLive() || room.isDirect() || (!isNew && m.isDeletedUser(p.Users[user].Name)) {
 			continue
 		}
-		if account := m.importedMember(p.Users[user]); room.members[account] == nil {
+		if account := m.importedMember(p.Users[user]); room.members[account] == nil || room.members[account].isOnlyAuthor {
 			role := RoleMember
 			if room.becomesOwner(account) {
 				role = RoleOwner
 			}
 			room.setRole(account, role)
+			room.members[account].markRead(uint64(len(room.messages))) // imported messages are never unread
 		}
 	}
 
@@ -185,7 +186,7 @@ func (m *model) importMessage(room *modelRoom, p *ImportMessages, in *ImportedMe
 	author := func(user uint32) uint64 {
 		account := m.importedAccount(p.Users[user])
 		if room.members[account] == nil {
-			room.members[account] = &modelMember{role: RoleNone, hidden: map[uint64]bool{}}
+			room.members[account] = &modelMember{role: RoleNone, hidden: map[uint64]bool{}, isOnlyAuthor: true}
 		}
 		return account
 	}

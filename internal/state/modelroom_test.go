@@ -40,6 +40,7 @@ type modelMember struct {
 	added        []uint64 // messages to which an edit has added it since it has read the room
 	level        NotificationLevel
 	marked       bool // as unread
+	isOnlyAuthor bool // of imported messages, and has never had a role
 }
 
 func (m *modelMember) markRead(seq uint64) {
@@ -63,6 +64,7 @@ func (r *modelRoom) setRole(account uint64, role Role) {
 	m := r.members[account]
 	old := m.role
 	m.role = role
+	m.isOnlyAuthor = false
 	m.silenced = role == RoleNone && (m.silenced || old == RoleReader)
 	if role != RoleBanned && role != RoleReader && !m.silenced {
 		m.restrictedBy = 0

@@ -218,7 +218,7 @@ const (
 	listQueuedFiles    = 23 // files whose bytes must be deleted
 	listStreams        = 24 // open messages
 	listInvitations    = 25 // open invitations, by their time
-	listRequested      = 26 // rooms and threads in which a message was sent on behalf of an account
+	listRequested      = 26 // rooms and threads with a message on behalf of an account, and the rooms of these threads
 	listAppeared       = 27 // members who have appeared in a room; see room_audience.go
 )
 

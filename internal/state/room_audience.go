@@ -43,7 +43,7 @@ func (s Sight) shows(rec *fsmpb.Room, own, other *fsmpb.Member) bool {
 	case rec.Members <= MaxVisibleMembers && !other.Left: // the room has shrunk
 		return true
 	case rec.Rules.GetHideHistory():
-		return other.AppearedIndex >= own.Index
+		return other.AppearedIndex >= own.Index || other.SentSeq > own.JoinedSeq
 	default:
 		return other.AppearedIndex != 0
 	}
@@ -100,6 +100,26 @@ func (t *tx) recordAppearance(a *access) {
 	}
 	m.AppearedIndex = t.batch.meta.Index
 	t.putMemberRecord(memberKey(a.account, room), m)
+}
+
+// recordSender is recordAppearance for the next message of a room or a thread.
+// Whoever can read that message sees its sender, and can block it. The caller
+// must call putMember.
+func (t *tx) recordSender(a *access) {
+	isRaised := a.raiseSentSeq(cmp.Or(a.rec.RootSeq, a.rec.LastSeq+1))
+	if isRaised && a.isThread() {
+		t.putMemberRecord(memberKey(a.account, a.rec.Parent), a.parentMember)
+	}
+	t.recordAppearance(a)
+}
+
+// raiseSentSeq reports whether it has changed the Member record of the room.
+func (a *access) raiseSentSeq(seq uint64) bool {
+	if a.account == 0 || a.parent.Kind == DirectRoom || seq <= a.parentMember.SentSeq {
+		return false
+	}
+	a.parentMember.SentSeq = seq
+	return true
 }
 
 // sightOf returns the sight of the actor of a command with hide_audience.

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/alecthomas/assert/v2"
+
 	"example.com/chat/internal/dev/must"
 )
 
@@ -87,6 +89,57 @@ func TestAudience_Appearance(t *testing.T) {
 
 	s.denies("message in the hidden history", showsCarol, s.hideHistory, carolSends, rejoin(s.bob))
 	s.grants("message after the hidden history", showsCarol, s.hideHistory, carolSends, rejoin(s.bob), carolSends)
+
+	// Whoever can read a message sees its sender, and so can block it.
+	s.allows("message before the history was hidden", showsCarol, carolSends, rejoin(s.bob), carolSends, s.hideHistory)
+	s.denies("reply in the hidden history", showsCarol, sendsTo(s.carol, s.thread), rejoin(s.bob), s.hideHistory)
+}
+
+// TestAudience_ReadableSenders: with a hidden history, a new member sees the senders
+// of the messages that Unread or an import lets it read, and no earlier ones.
+func TestAudience_ReadableSenders(t *testing.T) {
+	h := newHarness(t)
+	names := []string{"early", "late"}
+	for i := range MaxVisibleMembers - 2 {
+		names = append(names, fmt.Sprint("user", i))
+	}
+	for _, name := range append(names, "one more", "agent", "listed") {
+		h.addUser(name)
+	}
+	hasMet := func(viewer, other string) bool {
+		v := h.newView()
+		return must.Get(v.Viewer(v.accountID(viewer), SeesNoAudience).HasMet(v.accountID(other)))
+	}
+
+	room := h.mustApply(Actor{}, &EnsureRoom{Key: "k", Members: names, Rules: &Rules{HideHistory: true}}).Room
+	h.mustApply(Actor{}, &EnsureRoom{Key: "k", Members: []string{"one more"}})
+	users := []*ImportedUser{{Name: "early"}, {Name: "late"}, {Name: "listed"}}
+	messages := []*ImportedMessage{{Key: 1, Sender: 0, TimeMs: 1, Text: "x"}, {Key: 2, Sender: 1, TimeMs: 1, Text: "x"}}
+	h.mustApply(Actor{}, &ImportMessages{Room: room, Users: users, Messages: messages})
+	h.mustApply(Actor{}, &ImportMessages{Room: room, Users: users, Members: []uint32{2}})
+	h.mustApply(Actor{}, &EnsureRoom{Key: "k", Members: []string{"agent"}, Unread: 1})
+
+	assert.True(t, hasMet("listed", "early"))
+	assert.True(t, hasMet("agent", "late"))
+	assert.False(t, hasMet("agent", "early"))
+}
+
+// TestAudience_ReadMarkers: a read marker would show when a writer is reading.
+func TestAudience_ReadMarkers(t *testing.T) {
+	s := newAudienceScene(t)
+	seesMarker := func(viewer Actor) accessProbe {
+		return func(_ *harness, v *View) (sees bool) {
+			must.Get(v.Viewer(viewer.Account, SeesNoAudience).Members(s.room, 0, 0, 1000, func(m Member) bool {
+				sees = sees || (m.Name == "carol" && m.ReadSeq > 0)
+				return true
+			}))
+			return sees
+		}
+	}
+
+	s.check("member", false, seesMarker(s.bob), sendsTo(s.carol, s.room))
+	s.allows("moderator", seesMarker(s.alice), sendsTo(s.carol, s.room))
+	s.allows("own marker", seesMarker(s.carol), sendsTo(s.carol, s.room))
 }
 
 func TestAudience_Viewers(t *testing.T) {

@@ -75,6 +75,7 @@ func (t *tx) addMemberAt(room uint64, rec *fsmpb.Room, account uint64, former *f
 		m.Payer = former.Payer
 		m.FirstIndex = former.FirstIndex
 		m.AppearedIndex = former.AppearedIndex
+		m.SentSeq = former.SentSeq
 		m.InvitationTimeMs = former.InvitationTimeMs
 		m.Settings = former.Settings
 		m.SettingsIndex = former.SettingsIndex
@@ -349,10 +350,11 @@ func (w *Viewer) Members(room, above uint64, role Role, limit int, f func(Member
 		return 0, v.err
 	}
 	own := cmp.Or(v.member(w.account, room), noMember)
+	hidesAudience := !w.sight.shows(rec, own, silentMember)
 
 	prefix := rosterPrefix(room)
 	switch stored := min(role, RoleModerator); { // the owner is in the list of the moderators
-	case !w.sight.shows(rec, own, silentMember): // neither the work nor next may depend on the audience
+	case hidesAudience: // neither the work nor next may depend on the audience
 		prefix = appearedPrefix(room)
 	case isListed(stored):
 		prefix = rolePrefix(room, stored)
@@ -360,9 +362,14 @@ func (w *Viewer) Members(room, above uint64, role Role, limit int, f func(Member
 
 	return v.scanIDs(prefix, above, limit, func(account uint64, _ []byte) bool {
 		m := v.member(account, room)
-		if m != nil && (role == 0 || roleOf(rec, account, m) == role) && w.sight.shows(rec, own, m) {
-			return f(v.memberView(rec, account, m))
+		if m == nil || (role != 0 && roleOf(rec, account, m) != role) || !w.sight.shows(rec, own, m) {
+			return true
 		}
-		return true
+
+		member := v.memberView(rec, account, m)
+		if hidesAudience && account != w.account { // the marker would show when the member is reading
+			member.ReadSeq = 0
+		}
+		return f(member)
 	})
 }

@@ -143,7 +143,7 @@ func (w *Viewer) hasMetIn(room, account uint64) bool {
 // isOutsider reports whether a Member record stands only for a ban, or for an
 // invitation that has ended. The record of an imported author has no change.
 func isOutsider(m *fsmpb.Member) bool {
-	hasTakenPart := m.Index != 0 || m.PostedIndex != 0
+	hasTakenPart := m.Index != 0 || m.PostedIndex != 0 || m.SentSeq != 0
 	return !hasTakenPart && m.ChangeIndex != 0 && m.Role != RoleInvited
 }
 

@@ -89,7 +89,8 @@ type Room struct {
 	// invitations end. Bans stay, and so do the roles of the listed members.
 	//
 	// Members must not be empty then, and the room may have at most 100 members
-	// before the call.
+	// before the call. If the room exists, unknown members are skipped, such as
+	// a guest who has expired.
 	RemoveOthers bool
 
 	// Unread is the number of the last messages that are unread for the members
@@ -113,7 +114,7 @@ type Room struct {
 //
 // Errors: [client.ErrNoSuchUser] names the unknown member. If the application
 // authenticates the users, a member needs no account yet. A deleted guest whom
-// LookupUser no longer knows is an unknown member, so repeat the call without
+// LookupUser no longer knows is an unknown member, so set RemoveOthers, or omit
 // that guest. With [Room.RemoveOthers], [client.ErrInvalid] means an empty
 // list, and [client.ErrLimit] a room that is too large.
 // [client.ErrOperationTooOld] means that a newer call has overtaken this one,

@@ -1076,7 +1076,9 @@ type ListRoomsRequest struct {
 	Pattern   string `protobuf:"bytes,1,opt,name=pattern,proto3" json:"pattern,omitempty"`
 	PageSize  int32  `protobuf:"varint,2,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
 	PageToken string `protobuf:"bytes,3,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
-	// List only the rooms in which this user has a role.
+	// List only the rooms in which this user has a role, and those in which an
+	// erasure of the user may remove something, such as a room that the user has
+	// left. Room.role tells them apart.
 	User          string `protobuf:"bytes,4,opt,name=user,proto3" json:"user,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1884,7 +1886,9 @@ type GetSettingsResponse struct {
 	Settings *chatpb.Settings `protobuf:"bytes,1,opt,name=settings,proto3" json:"settings,omitempty"`
 	// How far a restore from the continuous backup can go back, or 0 without such
 	// a backup. Other users cannot read this setting.
-	BackupWindow  *durationpb.Duration `protobuf:"bytes,2,opt,name=backup_window,json=backupWindow,proto3" json:"backup_window,omitempty"`
+	BackupWindow *durationpb.Duration `protobuf:"bytes,2,opt,name=backup_window,json=backupWindow,proto3" json:"backup_window,omitempty"`
+	// Whether the node has a bucket for files.
+	StoresFiles   bool `protobuf:"varint,3,opt,name=stores_files,json=storesFiles,proto3" json:"stores_files,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1931,6 +1935,13 @@ func (x *GetSettingsResponse) GetBackupWindow() *durationpb.Duration {
 		return x.BackupWindow
 	}
 	return nil
+}
+
+func (x *GetSettingsResponse) GetStoresFiles() bool {
+	if x != nil {
+		return x.StoresFiles
+	}
+	return false
 }
 
 // UpdateSettingsRequest has new values for the fields of raftchat.v1.Settings.
@@ -2359,10 +2370,11 @@ const file_raftchat_admin_v1_admin_proto_rawDesc = "" +
 	"resolution\x18\x03 \x01(\tR\n" +
 	"resolution\"\x17\n" +
 	"\x15ResolveReportResponse\"\x14\n" +
-	"\x12GetSettingsRequest\"\x88\x01\n" +
+	"\x12GetSettingsRequest\"\xab\x01\n" +
 	"\x13GetSettingsResponse\x121\n" +
 	"\bsettings\x18\x01 \x01(\v2\x15.raftchat.v1.SettingsR\bsettings\x12>\n" +
-	"\rbackup_window\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\fbackupWindow\"\xdd\x06\n" +
+	"\rbackup_window\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\fbackupWindow\x12!\n" +
+	"\fstores_files\x18\x03 \x01(\bR\vstoresFiles\"\xdd\x06\n" +
 	"\x15UpdateSettingsRequest\x12!\n" +
 	"\foperation_id\x18\x01 \x01(\tR\voperationId\x12:\n" +
 	"\vedit_window\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\n" +

@@ -224,7 +224,8 @@ type EnsureRoomRequest struct {
 	// Makes members the complete list, which must not be empty. All other members,
 	// also moderators and bots, are removed as by RemoveMembers, and all
 	// invitations end. Bans stay, and so do the roles of the listed members. The
-	// room may have at most 100 members before the call.
+	// room may have at most 100 members before the call. If the room exists, the
+	// call skips the members who have no account and can get none.
 	RemoveOthers bool `protobuf:"varint,8,opt,name=remove_others,json=removeOthers,proto3" json:"remove_others,omitempty"`
 	// At most 1,024 bytes. If it is not set, the room keeps its topic.
 	Topic *string `protobuf:"bytes,9,opt,name=topic,proto3,oneof" json:"topic,omitempty"`
@@ -1083,7 +1084,7 @@ type ImportMessagesRequest struct {
 	// At most 1,024 bytes.
 	Topic string `protobuf:"bytes,5,opt,name=topic,proto3" json:"topic,omitempty"`
 	// The users who could read the messages at their source. They join a public
-	// or private room while it has no messages, unless they have had a role in
+	// or private room until its first live message, unless they have had a role in
 	// it. So a second import brings nobody back who has left or was deleted.
 	// Senders do not become members.
 	//
@@ -1118,7 +1119,12 @@ type ImportMessagesRequest struct {
 	Memberships []*ImportedMembership `protobuf:"bytes,16,rep,name=memberships,proto3" json:"memberships,omitempty"`
 	// Up to 1,000 users, in a request without a room. Their accounts are created
 	// unless they exist. An existing account only gets the blocks.
-	Users         []*ImportedUser `protobuf:"bytes,17,rep,name=users,proto3" json:"users,omitempty"`
+	Users []*ImportedUser `protobuf:"bytes,17,rep,name=users,proto3" json:"users,omitempty"`
+	// When the export was made from which the request comes; otherwise not set. A
+	// room or an account that was deleted after an import stops the export that
+	// has brought it, and all older ones. A newer export creates it anew. A public
+	// room of an export can take the name of a deleted one.
+	ExportTime    *timestamppb.Timestamp `protobuf:"bytes,18,opt,name=export_time,json=exportTime,proto3" json:"export_time,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1268,6 +1274,13 @@ func (x *ImportMessagesRequest) GetMemberships() []*ImportedMembership {
 func (x *ImportMessagesRequest) GetUsers() []*ImportedUser {
 	if x != nil {
 		return x.Users
+	}
+	return nil
+}
+
+func (x *ImportMessagesRequest) GetExportTime() *timestamppb.Timestamp {
+	if x != nil {
+		return x.ExportTime
 	}
 	return nil
 }
@@ -1534,7 +1547,7 @@ type ImportedUser struct {
 	// Not set before the first login.
 	LoginTime *timestamppb.Timestamp `protobuf:"bytes,14,opt,name=login_time,json=loginTime,proto3" json:"login_time,omitempty"`
 	// The names of up to 1,000 users whom the user blocks. Users without an
-	// account are skipped. The same list is applied only once.
+	// account are skipped. Each block is applied only once.
 	Blocked       []string `protobuf:"bytes,15,rep,name=blocked,proto3" json:"blocked,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2628,7 +2641,7 @@ const file_raftchat_admin_v1_host_proto_rawDesc = "" +
 	"\n" +
 	"attachment\x18\x01 \x01(\v2\x17.raftchat.v1.AttachmentR\n" +
 	"attachment\x12\x12\n" +
-	"\x04data\x18\x02 \x01(\fR\x04data\"\xac\a\n" +
+	"\x04data\x18\x02 \x01(\fR\x04data\"\xe9\a\n" +
 	"\x15ImportMessagesRequest\x12\x17\n" +
 	"\aroom_id\x18\x01 \x01(\tR\x06roomId\x12\x19\n" +
 	"\broom_key\x18\n" +
@@ -2647,7 +2660,9 @@ const file_raftchat_admin_v1_host_proto_rawDesc = "" +
 	"\x0fuser_source_ids\x18\x0e \x03(\v2;.raftchat.admin.v1.ImportMessagesRequest.UserSourceIdsEntryR\ruserSourceIds\x12@\n" +
 	"\adetails\x18\x0f \x01(\v2&.raftchat.admin.v1.ImportedRoomDetailsR\adetails\x12G\n" +
 	"\vmemberships\x18\x10 \x03(\v2%.raftchat.admin.v1.ImportedMembershipR\vmemberships\x125\n" +
-	"\x05users\x18\x11 \x03(\v2\x1f.raftchat.admin.v1.ImportedUserR\x05users\x1a?\n" +
+	"\x05users\x18\x11 \x03(\v2\x1f.raftchat.admin.v1.ImportedUserR\x05users\x12;\n" +
+	"\vexport_time\x18\x12 \x01(\v2\x1a.google.protobuf.TimestampR\n" +
+	"exportTime\x1a?\n" +
 	"\x11DisplayNamesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a@\n" +
@@ -2877,59 +2892,60 @@ var file_raftchat_admin_v1_host_proto_depIdxs = []int32{
 	20, // 13: raftchat.admin.v1.ImportMessagesRequest.details:type_name -> raftchat.admin.v1.ImportedRoomDetails
 	21, // 14: raftchat.admin.v1.ImportMessagesRequest.memberships:type_name -> raftchat.admin.v1.ImportedMembership
 	22, // 15: raftchat.admin.v1.ImportMessagesRequest.users:type_name -> raftchat.admin.v1.ImportedUser
-	36, // 16: raftchat.admin.v1.ImportedRoomDetails.rules:type_name -> raftchat.v1.Rules
-	45, // 17: raftchat.admin.v1.ImportedRoomDetails.create_time:type_name -> google.protobuf.Timestamp
-	46, // 18: raftchat.admin.v1.ImportedMembership.role:type_name -> raftchat.v1.MemberRole
-	46, // 19: raftchat.admin.v1.ImportedMembership.restricted_by:type_name -> raftchat.v1.MemberRole
-	45, // 20: raftchat.admin.v1.ImportedMembership.first_visible_time:type_name -> google.protobuf.Timestamp
-	47, // 21: raftchat.admin.v1.ImportedMembership.notification_settings:type_name -> raftchat.v1.NotificationSettings
-	48, // 22: raftchat.admin.v1.ImportedUser.kind:type_name -> raftchat.v1.AccountKind
-	49, // 23: raftchat.admin.v1.ImportedUser.privacy:type_name -> raftchat.v1.Privacy
-	45, // 24: raftchat.admin.v1.ImportedUser.create_time:type_name -> google.protobuf.Timestamp
-	45, // 25: raftchat.admin.v1.ImportedUser.login_time:type_name -> google.protobuf.Timestamp
-	45, // 26: raftchat.admin.v1.ImportedMessage.create_time:type_name -> google.protobuf.Timestamp
-	45, // 27: raftchat.admin.v1.ImportedMessage.update_time:type_name -> google.protobuf.Timestamp
-	24, // 28: raftchat.admin.v1.ImportedMessage.reactions:type_name -> raftchat.admin.v1.ImportedReaction
-	44, // 29: raftchat.admin.v1.ImportedMessage.attachments:type_name -> raftchat.v1.Attachment
-	26, // 30: raftchat.admin.v1.ImportMessagesResponse.notes:type_name -> raftchat.admin.v1.ImportNote
-	0,  // 31: raftchat.admin.v1.ImportNote.kind:type_name -> raftchat.admin.v1.ImportNoteKind
-	44, // 32: raftchat.admin.v1.ImportFileResponse.attachment:type_name -> raftchat.v1.Attachment
-	31, // 33: raftchat.admin.v1.ExportRoomsResponse.records:type_name -> raftchat.admin.v1.ExportedRecord
-	19, // 34: raftchat.admin.v1.ExportedRecord.room:type_name -> raftchat.admin.v1.ImportMessagesRequest
-	23, // 35: raftchat.admin.v1.ExportedRecord.message:type_name -> raftchat.admin.v1.ImportedMessage
-	21, // 36: raftchat.admin.v1.ExportedRecord.membership:type_name -> raftchat.admin.v1.ImportedMembership
-	22, // 37: raftchat.admin.v1.ExportUsersResponse.users:type_name -> raftchat.admin.v1.ImportedUser
-	1,  // 38: raftchat.admin.v1.HostService.EnsureUser:input_type -> raftchat.admin.v1.EnsureUserRequest
-	3,  // 39: raftchat.admin.v1.HostService.EnsureRoom:input_type -> raftchat.admin.v1.EnsureRoomRequest
-	5,  // 40: raftchat.admin.v1.HostService.FindRoom:input_type -> raftchat.admin.v1.FindRoomRequest
-	7,  // 41: raftchat.admin.v1.HostService.RemoveMembers:input_type -> raftchat.admin.v1.RemoveMembersRequest
-	9,  // 42: raftchat.admin.v1.HostService.Post:input_type -> raftchat.admin.v1.PostRequest
-	11, // 43: raftchat.admin.v1.HostService.AppendPost:input_type -> raftchat.admin.v1.AppendPostRequest
-	13, // 44: raftchat.admin.v1.HostService.UpdatePost:input_type -> raftchat.admin.v1.UpdatePostRequest
-	15, // 45: raftchat.admin.v1.HostService.ReadMessages:input_type -> raftchat.admin.v1.ReadMessagesRequest
-	17, // 46: raftchat.admin.v1.HostService.ReadFile:input_type -> raftchat.admin.v1.ReadFileRequest
-	19, // 47: raftchat.admin.v1.HostService.ImportMessages:input_type -> raftchat.admin.v1.ImportMessagesRequest
-	27, // 48: raftchat.admin.v1.HostService.ImportFile:input_type -> raftchat.admin.v1.ImportFileRequest
-	29, // 49: raftchat.admin.v1.HostService.ExportRooms:input_type -> raftchat.admin.v1.ExportRoomsRequest
-	32, // 50: raftchat.admin.v1.HostService.ExportUsers:input_type -> raftchat.admin.v1.ExportUsersRequest
-	2,  // 51: raftchat.admin.v1.HostService.EnsureUser:output_type -> raftchat.admin.v1.EnsureUserResponse
-	4,  // 52: raftchat.admin.v1.HostService.EnsureRoom:output_type -> raftchat.admin.v1.EnsureRoomResponse
-	6,  // 53: raftchat.admin.v1.HostService.FindRoom:output_type -> raftchat.admin.v1.FindRoomResponse
-	8,  // 54: raftchat.admin.v1.HostService.RemoveMembers:output_type -> raftchat.admin.v1.RemoveMembersResponse
-	10, // 55: raftchat.admin.v1.HostService.Post:output_type -> raftchat.admin.v1.PostResponse
-	12, // 56: raftchat.admin.v1.HostService.AppendPost:output_type -> raftchat.admin.v1.AppendPostResponse
-	14, // 57: raftchat.admin.v1.HostService.UpdatePost:output_type -> raftchat.admin.v1.UpdatePostResponse
-	16, // 58: raftchat.admin.v1.HostService.ReadMessages:output_type -> raftchat.admin.v1.ReadMessagesResponse
-	18, // 59: raftchat.admin.v1.HostService.ReadFile:output_type -> raftchat.admin.v1.ReadFileResponse
-	25, // 60: raftchat.admin.v1.HostService.ImportMessages:output_type -> raftchat.admin.v1.ImportMessagesResponse
-	28, // 61: raftchat.admin.v1.HostService.ImportFile:output_type -> raftchat.admin.v1.ImportFileResponse
-	30, // 62: raftchat.admin.v1.HostService.ExportRooms:output_type -> raftchat.admin.v1.ExportRoomsResponse
-	33, // 63: raftchat.admin.v1.HostService.ExportUsers:output_type -> raftchat.admin.v1.ExportUsersResponse
-	51, // [51:64] is the sub-list for method output_type
-	38, // [38:51] is the sub-list for method input_type
-	38, // [38:38] is the sub-list for extension type_name
-	38, // [38:38] is the sub-list for extension extendee
-	0,  // [0:38] is the sub-list for field type_name
+	45, // 16: raftchat.admin.v1.ImportMessagesRequest.export_time:type_name -> google.protobuf.Timestamp
+	36, // 17: raftchat.admin.v1.ImportedRoomDetails.rules:type_name -> raftchat.v1.Rules
+	45, // 18: raftchat.admin.v1.ImportedRoomDetails.create_time:type_name -> google.protobuf.Timestamp
+	46, // 19: raftchat.admin.v1.ImportedMembership.role:type_name -> raftchat.v1.MemberRole
+	46, // 20: raftchat.admin.v1.ImportedMembership.restricted_by:type_name -> raftchat.v1.MemberRole
+	45, // 21: raftchat.admin.v1.ImportedMembership.first_visible_time:type_name -> google.protobuf.Timestamp
+	47, // 22: raftchat.admin.v1.ImportedMembership.notification_settings:type_name -> raftchat.v1.NotificationSettings
+	48, // 23: raftchat.admin.v1.ImportedUser.kind:type_name -> raftchat.v1.AccountKind
+	49, // 24: raftchat.admin.v1.ImportedUser.privacy:type_name -> raftchat.v1.Privacy
+	45, // 25: raftchat.admin.v1.ImportedUser.create_time:type_name -> google.protobuf.Timestamp
+	45, // 26: raftchat.admin.v1.ImportedUser.login_time:type_name -> google.protobuf.Timestamp
+	45, // 27: raftchat.admin.v1.ImportedMessage.create_time:type_name -> google.protobuf.Timestamp
+	45, // 28: raftchat.admin.v1.ImportedMessage.update_time:type_name -> google.protobuf.Timestamp
+	24, // 29: raftchat.admin.v1.ImportedMessage.reactions:type_name -> raftchat.admin.v1.ImportedReaction
+	44, // 30: raftchat.admin.v1.ImportedMessage.attachments:type_name -> raftchat.v1.Attachment
+	26, // 31: raftchat.admin.v1.ImportMessagesResponse.notes:type_name -> raftchat.admin.v1.ImportNote
+	0,  // 32: raftchat.admin.v1.ImportNote.kind:type_name -> raftchat.admin.v1.ImportNoteKind
+	44, // 33: raftchat.admin.v1.ImportFileResponse.attachment:type_name -> raftchat.v1.Attachment
+	31, // 34: raftchat.admin.v1.ExportRoomsResponse.records:type_name -> raftchat.admin.v1.ExportedRecord
+	19, // 35: raftchat.admin.v1.ExportedRecord.room:type_name -> raftchat.admin.v1.ImportMessagesRequest
+	23, // 36: raftchat.admin.v1.ExportedRecord.message:type_name -> raftchat.admin.v1.ImportedMessage
+	21, // 37: raftchat.admin.v1.ExportedRecord.membership:type_name -> raftchat.admin.v1.ImportedMembership
+	22, // 38: raftchat.admin.v1.ExportUsersResponse.users:type_name -> raftchat.admin.v1.ImportedUser
+	1,  // 39: raftchat.admin.v1.HostService.EnsureUser:input_type -> raftchat.admin.v1.EnsureUserRequest
+	3,  // 40: raftchat.admin.v1.HostService.EnsureRoom:input_type -> raftchat.admin.v1.EnsureRoomRequest
+	5,  // 41: raftchat.admin.v1.HostService.FindRoom:input_type -> raftchat.admin.v1.FindRoomRequest
+	7,  // 42: raftchat.admin.v1.HostService.RemoveMembers:input_type -> raftchat.admin.v1.RemoveMembersRequest
+	9,  // 43: raftchat.admin.v1.HostService.Post:input_type -> raftchat.admin.v1.PostRequest
+	11, // 44: raftchat.admin.v1.HostService.AppendPost:input_type -> raftchat.admin.v1.AppendPostRequest
+	13, // 45: raftchat.admin.v1.HostService.UpdatePost:input_type -> raftchat.admin.v1.UpdatePostRequest
+	15, // 46: raftchat.admin.v1.HostService.ReadMessages:input_type -> raftchat.admin.v1.ReadMessagesRequest
+	17, // 47: raftchat.admin.v1.HostService.ReadFile:input_type -> raftchat.admin.v1.ReadFileRequest
+	19, // 48: raftchat.admin.v1.HostService.ImportMessages:input_type -> raftchat.admin.v1.ImportMessagesRequest
+	27, // 49: raftchat.admin.v1.HostService.ImportFile:input_type -> raftchat.admin.v1.ImportFileRequest
+	29, // 50: raftchat.admin.v1.HostService.ExportRooms:input_type -> raftchat.admin.v1.ExportRoomsRequest
+	32, // 51: raftchat.admin.v1.HostService.ExportUsers:input_type -> raftchat.admin.v1.ExportUsersRequest
+	2,  // 52: raftchat.admin.v1.HostService.EnsureUser:output_type -> raftchat.admin.v1.EnsureUserResponse
+	4,  // 53: raftchat.admin.v1.HostService.EnsureRoom:output_type -> raftchat.admin.v1.EnsureRoomResponse
+	6,  // 54: raftchat.admin.v1.HostService.FindRoom:output_type -> raftchat.admin.v1.FindRoomResponse
+	8,  // 55: raftchat.admin.v1.HostService.RemoveMembers:output_type -> raftchat.admin.v1.RemoveMembersResponse
+	10, // 56: raftchat.admin.v1.HostService.Post:output_type -> raftchat.admin.v1.PostResponse
+	12, // 57: raftchat.admin.v1.HostService.AppendPost:output_type -> raftchat.admin.v1.AppendPostResponse
+	14, // 58: raftchat.admin.v1.HostService.UpdatePost:output_type -> raftchat.admin.v1.UpdatePostResponse
+	16, // 59: raftchat.admin.v1.HostService.ReadMessages:output_type -> raftchat.admin.v1.ReadMessagesResponse
+	18, // 60: raftchat.admin.v1.HostService.ReadFile:output_type -> raftchat.admin.v1.ReadFileResponse
+	25, // 61: raftchat.admin.v1.HostService.ImportMessages:output_type -> raftchat.admin.v1.ImportMessagesResponse
+	28, // 62: raftchat.admin.v1.HostService.ImportFile:output_type -> raftchat.admin.v1.ImportFileResponse
+	30, // 63: raftchat.admin.v1.HostService.ExportRooms:output_type -> raftchat.admin.v1.ExportRoomsResponse
+	33, // 64: raftchat.admin.v1.HostService.ExportUsers:output_type -> raftchat.admin.v1.ExportUsersResponse
+	52, // [52:65] is the sub-list for method output_type
+	39, // [39:52] is the sub-list for method input_type
+	39, // [39:39] is the sub-list for extension type_name
+	39, // [39:39] is the sub-list for extension extendee
+	0,  // [0:39] is the sub-list for field type_name
 }
 
 func init() { file_raftchat_admin_v1_host_proto_init() }

@@ -157,8 +157,8 @@ type HostServiceClient interface {
 	//
 	// Anybody may have registered a name, and would read the private rooms of its
 	// user. So the call fails if one of its users is a bot, a guest or an account
-	// with a password, unless confirmed_users has the user, an earlier import has
-	// made the account a member, or the application authenticates the users.
+	// with a password, unless confirmed_users has the user, or an earlier import
+	// has made the account a member.
 	//
 	// The room remembers the ID of each message for as long as it has the
 	// message. So a call is idempotent, and adds nothing twice. Wait for its
@@ -171,7 +171,8 @@ type HostServiceClient interface {
 	// or one of the direct users was deleted, they create nothing, and reject
 	// each message with a note. To import such messages again, choose another key
 	// or name, or create a room and use its room_id. AdminService.ReleaseName
-	// makes the cluster forget a deleted user.
+	// makes the cluster forget a deleted user. A newer export_time also brings
+	// them back.
 	//
 	// A bad message does not fail the call. It is skipped, and has a note in the
 	// response. Use validate_only first to find most of these messages.
@@ -472,8 +473,8 @@ type HostServiceServer interface {
 	//
 	// Anybody may have registered a name, and would read the private rooms of its
 	// user. So the call fails if one of its users is a bot, a guest or an account
-	// with a password, unless confirmed_users has the user, an earlier import has
-	// made the account a member, or the application authenticates the users.
+	// with a password, unless confirmed_users has the user, or an earlier import
+	// has made the account a member.
 	//
 	// The room remembers the ID of each message for as long as it has the
 	// message. So a call is idempotent, and adds nothing twice. Wait for its
@@ -486,7 +487,8 @@ type HostServiceServer interface {
 	// or one of the direct users was deleted, they create nothing, and reject
 	// each message with a note. To import such messages again, choose another key
 	// or name, or create a room and use its room_id. AdminService.ReleaseName
-	// makes the cluster forget a deleted user.
+	// makes the cluster forget a deleted user. A newer export_time also brings
+	// them back.
 	//
 	// A bad message does not fail the call. It is skipped, and has a note in the
 	// response. Use validate_only first to find most of these messages.

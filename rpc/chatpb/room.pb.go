@@ -2509,7 +2509,8 @@ type Member struct {
 	// Empty if the account is deleted.
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	// The read marker of the member; see Room.read_seq. It is 0 if Privacy hides
-	// the marker, if the member blocks the caller, or if the account is deleted.
+	// the marker, if the member blocks the caller, if the room hides its silent
+	// members from the caller, or if the account is deleted.
 	// A caller who hides read markers also gets 0 in the caller's own entry, and
 	// finds that marker in Room.read_seq.
 	ReadSeq uint64 `protobuf:"varint,2,opt,name=read_seq,json=readSeq,proto3" json:"read_seq,omitempty"`

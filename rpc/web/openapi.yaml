@@ -2860,8 +2860,8 @@ paths:
 
         Anybody may have registered a name, and would read the private rooms of its
         user. So the call fails if one of its users is a bot, a guest or an account
-        with a password, unless confirmed_users has the user, an earlier import has
-        made the account a member, or the application authenticates the users.
+        with a password, unless confirmed_users has the user, or an earlier import
+        has made the account a member.
 
         The room remembers the ID of each message for as long as it has the
         message. So a call is idempotent, and adds nothing twice. Wait for its
@@ -2874,7 +2874,8 @@ paths:
         or one of the direct users was deleted, they create nothing, and reject
         each message with a note. To import such messages again, choose another key
         or name, or create a room and use its room_id. AdminService.ReleaseName
-        makes the cluster forget a deleted user.
+        makes the cluster forget a deleted user. A newer export_time also brings
+        them back.
 
         A bad message does not fail the call. It is skipped, and has a note in the
         response. Use validate_only first to find most of these messages.
@@ -3513,7 +3514,8 @@ definitions:
           Makes members the complete list, which must not be empty. All other members,
           also moderators and bots, are removed as by RemoveMembers, and all
           invitations end. Bans stay, and so do the roles of the listed members. The
-          room may have at most 100 members before the call.
+          room may have at most 100 members before the call. If the room exists, the
+          call skips the members who have no account and can get none.
       topic:
         type: string
         description: At most 1,024 bytes. If it is not set, the room keeps its topic.
@@ -3925,7 +3927,7 @@ definitions:
           type: string
         description: |-
           The users who could read the messages at their source. They join a public
-          or private room while it has no messages, unless they have had a role in
+          or private room until its first live message, unless they have had a role in
           it. So a second import brings nobody back who has left or was deleted.
           Senders do not become members.
 
@@ -3988,6 +3990,14 @@ definitions:
         description: |-
           Up to 1,000 users, in a request without a room. Their accounts are created
           unless they exist. An existing account only gets the blocks.
+      exportTime:
+        type: string
+        format: date-time
+        description: |-
+          When the export was made from which the request comes; otherwise not set. A
+          room or an account that was deleted after an import stops the export that
+          has brought it, and all older ones. A newer export creates it anew. A public
+          room of an export can take the name of a deleted one.
     description: |-
       ImportMessagesRequest may have up to 4 MiB, or 1 MiB with a host key. It
       needs exactly one of room_id, room_key, room_name, direct_users and users.
@@ -4293,7 +4303,7 @@ definitions:
           type: string
         description: |-
           The names of up to 1,000 users whom the user blocks. Users without an
-          account are skipped. The same list is applied only once.
+          account are skipped. Each block is applied only once.
     description: |-
       ImportedUser is an account of another cluster. Most fields are those of
       raftchat.v1.Account.
@@ -4656,7 +4666,8 @@ definitions:
         format: uint64
         description: |-
           The read marker of the member; see Room.read_seq. It is 0 if Privacy hides
-          the marker, if the member blocks the caller, or if the account is deleted.
+          the marker, if the member blocks the caller, if the room hides its silent
+          members from the caller, or if the account is deleted.
           A caller who hides read markers also gets 0 in the caller's own entry, and
           finds that marker in Room.read_seq.
       role:
@@ -6187,6 +6198,9 @@ definitions:
         description: |-
           How far a restore from the continuous backup can go back, or 0 without such
           a backup. Other users cannot read this setting.
+      storesFiles:
+        type: boolean
+        description: Whether the node has a bucket for files.
   admin.v1.ListAccountsRequest:
     type: object
     properties:
@@ -6249,7 +6263,10 @@ definitions:
         type: string
       user:
         type: string
-        description: List only the rooms in which this user has a role.
+        description: |-
+          List only the rooms in which this user has a role, and those in which an
+          erasure of the user may remove something, such as a room that the user has
+          left. Room.role tells them apart.
   admin.v1.ListRoomsResponse:
     type: object
     properties:

@@ -8,6 +8,7 @@ import (
 	"crypto/rand"
 	"crypto/sha256"
 	"encoding/base64"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -252,7 +253,7 @@ func TestMoveTenant(t *testing.T) {
 		s.runTool(b, fmt.Sprintf("admin ensure-room acme:%d ann ben", i))
 	}
 	s.route("acme", "b")
-	must.Do(deleteTenant(ctx, a.Client, "acme", acme))
+	must.Do(deleteMoved(ctx, a.Client, "acme", acme, nil))
 	must.Do(setDisabled(ctx, a.Client, []string{"sam"}, false))
 
 	setOffline(t, ben, false)
@@ -286,7 +287,8 @@ func TestMoveTenant(t *testing.T) {
 
 // TestMoveTenant_Guide expects that the guide has the functions below.
 func TestMoveTenant_Guide(t *testing.T) {
-	assert.Contains(t, string(must.Get(os.ReadFile("move_test.go"))), readExamples(t, docs+"howto/capacity.md", "go"))
+	examples := strings.ReplaceAll(readExamples(t, docs+"howto/capacity.md", "go"), "}\n//", "}\n\n//")
+	assert.Contains(t, string(must.Get(os.ReadFile("move_test.go"))), examples)
 }
 
 // listEnabled returns those users who have an account that is not disabled.
@@ -306,9 +308,21 @@ func listEnabled(ctx context.Context, host *admin.Client, users []string) (enabl
 // setDisabled disables or enables accounts. Call it again after an error.
 func setDisabled(ctx context.Context, host *admin.Client, users []string, disabled bool) error {
 	for _, user := range users {
-		if _, err := host.UpdateAccount(ctx, &adminpb.UpdateAccountRequest{User: user, Disabled: &disabled}); err != nil {
+		_, err := host.UpdateAccount(ctx, &adminpb.UpdateAccountRequest{User: user, Disabled: &disabled})
+		if err != nil && !errors.Is(err, client.ErrNoSuchUser) { // the export may lack a shared user
 			return err
 		}
 	}
 	return nil
+}
+
+// deleteMoved deletes a tenant with the extra rooms that its export has listed.
+func deleteMoved(ctx context.Context, host *admin.Client, tenant string, users, extraRooms []string) error {
+	for _, id := range extraRooms {
+		_, err := host.DeleteRoom(ctx, &adminpb.DeleteRoomRequest{RoomId: id})
+		if err != nil && !errors.Is(err, client.ErrNoSuchRoom) {
+			return err
+		}
+	}
+	return deleteTenant(ctx, host, tenant, users)
 }

@@ -330,6 +330,9 @@ const (
 	ImportOutcome_IMPORT_OUTCOME_USER_DELETED ImportOutcome = 9
 	// The user of a membership is none of the two users of the direct room.
 	ImportOutcome_IMPORT_OUTCOME_NOT_IN_ROOM ImportOutcome = 10
+	// The room has the message under a deleted account, whose user the import
+	// brings back.
+	ImportOutcome_IMPORT_OUTCOME_SENDER_REPLACED ImportOutcome = 11
 )
 
 // Enum value maps for ImportOutcome.
@@ -346,19 +349,21 @@ var (
 		8:  "IMPORT_OUTCOME_WITHOUT_PIN",
 		9:  "IMPORT_OUTCOME_USER_DELETED",
 		10: "IMPORT_OUTCOME_NOT_IN_ROOM",
+		11: "IMPORT_OUTCOME_SENDER_REPLACED",
 	}
 	ImportOutcome_value = map[string]int32{
-		"IMPORT_OUTCOME_UNSPECIFIED":    0,
-		"IMPORT_OUTCOME_WITHOUT_REPLY":  1,
-		"IMPORT_OUTCOME_WITHOUT_THREAD": 2,
-		"IMPORT_OUTCOME_EXISTS":         3,
-		"IMPORT_OUTCOME_OUT_OF_ORDER":   4,
-		"IMPORT_OUTCOME_FROM_FUTURE":    5,
-		"IMPORT_OUTCOME_LIVE":           6,
-		"IMPORT_OUTCOME_ROOM_DELETED":   7,
-		"IMPORT_OUTCOME_WITHOUT_PIN":    8,
-		"IMPORT_OUTCOME_USER_DELETED":   9,
-		"IMPORT_OUTCOME_NOT_IN_ROOM":    10,
+		"IMPORT_OUTCOME_UNSPECIFIED":     0,
+		"IMPORT_OUTCOME_WITHOUT_REPLY":   1,
+		"IMPORT_OUTCOME_WITHOUT_THREAD":  2,
+		"IMPORT_OUTCOME_EXISTS":          3,
+		"IMPORT_OUTCOME_OUT_OF_ORDER":    4,
+		"IMPORT_OUTCOME_FROM_FUTURE":     5,
+		"IMPORT_OUTCOME_LIVE":            6,
+		"IMPORT_OUTCOME_ROOM_DELETED":    7,
+		"IMPORT_OUTCOME_WITHOUT_PIN":     8,
+		"IMPORT_OUTCOME_USER_DELETED":    9,
+		"IMPORT_OUTCOME_NOT_IN_ROOM":     10,
+		"IMPORT_OUTCOME_SENDER_REPLACED": 11,
 	}
 )
 
@@ -1010,7 +1015,8 @@ type ImportMessages struct {
 	Topic       string `protobuf:"bytes,6,opt,name=topic,proto3" json:"topic,omitempty"`
 	// The two users of a direct room.
 	Direct []uint32 `protobuf:"varint,7,rep,packed,name=direct,proto3" json:"direct,omitempty"`
-	// Users who join the room, if it has no messages and they never had a role.
+	// Users who join the room, if it has only imported messages and they never had
+	// a role.
 	Members  []uint32                  `protobuf:"varint,8,rep,packed,name=members,proto3" json:"members,omitempty"`
 	Messages []*ImportMessages_Message `protobuf:"bytes,9,rep,name=messages,proto3" json:"messages,omitempty"`
 	// All other fields name a user by the index in this list.
@@ -1026,7 +1032,11 @@ type ImportMessages struct {
 	// They are added after the messages.
 	Memberships []*ImportMessages_Membership `protobuf:"bytes,14,rep,name=memberships,proto3" json:"memberships,omitempty"`
 	// A command with accounts has no room.
-	Accounts      []*ImportMessages_Account `protobuf:"bytes,15,rep,name=accounts,proto3" json:"accounts,omitempty"`
+	Accounts []*ImportMessages_Account `protobuf:"bytes,15,rep,name=accounts,proto3" json:"accounts,omitempty"`
+	// When the export was made from which the command comes, or 0. A room or an
+	// account that was deleted after an import stops only the commands that are
+	// not newer than that import.
+	ExportTimeMs  uint64 `protobuf:"varint,16,opt,name=export_time_ms,json=exportTimeMs,proto3" json:"export_time_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1164,6 +1174,13 @@ func (x *ImportMessages) GetAccounts() []*ImportMessages_Account {
 		return x.Accounts
 	}
 	return nil
+}
+
+func (x *ImportMessages) GetExportTimeMs() uint64 {
+	if x != nil {
+		return x.ExportTimeMs
+	}
+	return 0
 }
 
 // FormCluster sets the ID of a new cluster.
@@ -6180,7 +6197,8 @@ type EnsureRoom struct {
 	Members []string `protobuf:"bytes,5,rep,name=members,proto3" json:"members,omitempty"`
 	// Number of the last messages that are unread for the added members.
 	Unread uint64 `protobuf:"varint,6,opt,name=unread,proto3" json:"unread,omitempty"`
-	// Whether all other memberships and all invitations end.
+	// Whether all other memberships and all invitations end. An existing room then
+	// skips the members without an account.
 	RemoveOthers bool    `protobuf:"varint,7,opt,name=remove_others,json=removeOthers,proto3" json:"remove_others,omitempty"`
 	Topic        *string `protobuf:"bytes,8,opt,name=topic,proto3,oneof" json:"topic,omitempty"`
 	// An avatar that is not empty then belongs to the application.
@@ -7158,7 +7176,8 @@ type ImportMessages_User struct {
 	DisplayName string                 `protobuf:"bytes,3,opt,name=display_name,json=displayName,proto3" json:"display_name,omitempty"`
 	// Rejects the command with NAME_TAKEN if the account has a password or is
 	// no person, unless an earlier import has made this account a member. Also
-	// does so if an earlier import has used the account with another key.
+	// does so if this command or an earlier import has used the account with
+	// another key.
 	Unconfirmed bool `protobuf:"varint,4,opt,name=unconfirmed,proto3" json:"unconfirmed,omitempty"`
 	// Hash of the ID that the user has in the source, or 0.
 	Key           uint64 `protobuf:"fixed64,5,opt,name=key,proto3" json:"key,omitempty"`
@@ -7574,7 +7593,7 @@ const file_raftchat_fsm_v1_entry_proto_rawDesc = "" +
 	"\trequester\x18\n" +
 	" \x01(\x04H\x00R\trequester\x88\x01\x01B\f\n" +
 	"\n" +
-	"_requester\"\xad\x14\n" +
+	"_requester\"\xd3\x14\n" +
 	"\x0eImportMessages\x12\x12\n" +
 	"\x04room\x18\x01 \x01(\x04R\x04room\x12\x19\n" +
 	"\broom_key\x18\x02 \x01(\tR\aroomKey\x12\x12\n" +
@@ -7591,7 +7610,8 @@ const file_raftchat_fsm_v1_entry_proto_rawDesc = "" +
 	"\tsource_id\x18\f \x01(\tR\bsourceId\x12A\n" +
 	"\adetails\x18\r \x01(\v2'.raftchat.fsm.v1.ImportMessages.DetailsR\adetails\x12L\n" +
 	"\vmemberships\x18\x0e \x03(\v2*.raftchat.fsm.v1.ImportMessages.MembershipR\vmemberships\x12C\n" +
-	"\baccounts\x18\x0f \x03(\v2'.raftchat.fsm.v1.ImportMessages.AccountR\baccounts\x1a\xba\x01\n" +
+	"\baccounts\x18\x0f \x03(\v2'.raftchat.fsm.v1.ImportMessages.AccountR\baccounts\x12$\n" +
+	"\x0eexport_time_ms\x18\x10 \x01(\x04R\fexportTimeMs\x1a\xba\x01\n" +
 	"\aDetails\x12,\n" +
 	"\x05rules\x18\x01 \x01(\v2\x16.raftchat.fsm.v1.RulesR\x05rules\x12\x1d\n" +
 	"\n" +
@@ -8202,7 +8222,7 @@ const file_raftchat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x17KIND_INTERRUPT_MESSAGES\x10K\x12\x1b\n" +
 	"\x17KIND_EXPIRE_INVITATIONS\x10L\x12\x1d\n" +
 	"\x19KIND_EXTEND_BACKUP_WINDOW\x10M\x12\x1b\n" +
-	"\x17KIND_REPLACE_BACKUP_KEY\x10N*\xeb\x02\n" +
+	"\x17KIND_REPLACE_BACKUP_KEY\x10N*\x8f\x03\n" +
 	"\rImportOutcome\x12\x1e\n" +
 	"\x1aIMPORT_OUTCOME_UNSPECIFIED\x10\x00\x12 \n" +
 	"\x1cIMPORT_OUTCOME_WITHOUT_REPLY\x10\x01\x12!\n" +
@@ -8215,7 +8235,8 @@ const file_raftchat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x1aIMPORT_OUTCOME_WITHOUT_PIN\x10\b\x12\x1f\n" +
 	"\x1bIMPORT_OUTCOME_USER_DELETED\x10\t\x12\x1e\n" +
 	"\x1aIMPORT_OUTCOME_NOT_IN_ROOM\x10\n" +
-	"*\x91\x01\n" +
+	"\x12\"\n" +
+	"\x1eIMPORT_OUTCOME_SENDER_REPLACED\x10\v*\x91\x01\n" +
 	"\x11NotificationLevel\x12\"\n" +
 	"\x1eNOTIFICATION_LEVEL_UNSPECIFIED\x10\x00\x12\x1a\n" +
 	"\x16NOTIFICATION_LEVEL_ALL\x10\x01\x12\x1f\n" +

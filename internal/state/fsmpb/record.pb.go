@@ -1641,7 +1641,10 @@ type Member struct {
 	AppearedIndex uint64 `protobuf:"varint,32,opt,name=appeared_index,json=appearedIndex,proto3" json:"appeared_index,omitempty"`
 	// Whether an import has brought read_seq. Otherwise all imported messages
 	// count as read.
-	ExactMarker   bool `protobuf:"varint,33,opt,name=exact_marker,json=exactMarker,proto3" json:"exact_marker,omitempty"`
+	ExactMarker bool `protobuf:"varint,33,opt,name=exact_marker,json=exactMarker,proto3" json:"exact_marker,omitempty"`
+	// Number of the last message in the room that the account has sent, or to which
+	// it has replied in a thread. 0 in a direct room.
+	SentSeq       uint64 `protobuf:"varint,34,opt,name=sent_seq,json=sentSeq,proto3" json:"sent_seq,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1905,6 +1908,13 @@ func (x *Member) GetExactMarker() bool {
 		return x.ExactMarker
 	}
 	return false
+}
+
+func (x *Member) GetSentSeq() uint64 {
+	if x != nil {
+		return x.SentSeq
+	}
+	return 0
 }
 
 // Message is a message in a room. Its key contains the room and the number of
@@ -4252,7 +4262,7 @@ const file_raftchat_fsm_v1_record_proto_rawDesc = "" +
 	"\rimport_number\x18\r \x01(\rR\fimportNumber\x12(\n" +
 	"\x10avatar_from_host\x18\x0e \x01(\bR\x0eavatarFromHost\x12$\n" +
 	"\x0eensure_time_ms\x18\x0f \x01(\x03R\fensureTimeMs\x121\n" +
-	"\x15remove_others_time_ms\x18\x10 \x01(\x03R\x12removeOthersTimeMs\"\xab\t\n" +
+	"\x15remove_others_time_ms\x18\x10 \x01(\x03R\x12removeOthersTimeMs\"\xc6\t\n" +
 	"\x06Member\x12\x12\n" +
 	"\x04left\x18\x01 \x01(\bR\x04left\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\x04R\x05index\x12\x16\n" +
@@ -4295,7 +4305,8 @@ const file_raftchat_fsm_v1_record_proto_rawDesc = "" +
 	"\vfirst_index\x18\x1f \x01(\x04R\n" +
 	"firstIndex\x12%\n" +
 	"\x0eappeared_index\x18  \x01(\x04R\rappearedIndex\x12!\n" +
-	"\fexact_marker\x18! \x01(\bR\vexactMarker\"\x8d\t\n" +
+	"\fexact_marker\x18! \x01(\bR\vexactMarker\x12\x19\n" +
+	"\bsent_seq\x18\" \x01(\x04R\asentSeq\"\x8d\t\n" +
 	"\aMessage\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x16\n" +
 	"\x06number\x18\x02 \x01(\rR\x06number\x12\x17\n" +

@@ -590,6 +590,13 @@ func (m *Member) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.SentSeq != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.SentSeq))
+		i--
+		dAtA[i] = 0x2
+		i--
+		dAtA[i] = 0x90
+	}
 	if m.ExactMarker {
 		i--
 		if m.ExactMarker {
@@ -1856,6 +1863,9 @@ func (m *Member) SizeVT() (n int) {
 	}
 	if m.ExactMarker {
 		n += 3
+	}
+	if m.SentSeq != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.SentSeq))
 	}
 	n += len(m.unknownFields)
 	return n
@@ -4340,6 +4350,25 @@ func (m *Member) UnmarshalVT(dAtA []byte) error {
 				}
 			}
 			m.ExactMarker = bool(v != 0)
+		case 34:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field SentSeq", wireType)
+			}
+			m.SentSeq = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.SentSeq |= uint64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])

@@ -13,6 +13,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"iter"
 	"slices"
 	"strings"
 	"time"
@@ -37,8 +38,10 @@ type Options struct {
 	KeyPrefix string
 
 	// Users selects these users, their direct rooms, and the private rooms
-	// without a key in which they are members. Users without an account are
-	// skipped. An empty list that is not nil selects no user.
+	// without a key in which they are members. It also selects each other room
+	// in which they are members or have written, unless they share that room;
+	// check [Summary.SharedRooms] before you erase them. Users without an account
+	// are skipped. An empty list that is not nil selects no user.
 	Users []string
 
 	// Progress is called after each page and each file with the work so far. It
@@ -56,6 +59,19 @@ type Summary struct {
 	// LostFiles has the URIs of the files whose content the bucket has lost or
 	// corrupted. The export has their messages without them.
 	LostFiles []string `json:"lost_files"`
+
+	// SharedRooms has the IDs of the rooms that the export of a part lacks,
+	// although its users are members or have written there. Erasing these users
+	// would remove their messages from these rooms. Outsiders has some of the
+	// other users, with whom they share these rooms.
+	SharedRooms []string `json:"shared_rooms"`
+	Outsiders   []string `json:"outsiders"`
+
+	// ExtraRooms has the IDs of the rooms that the export of a part has only
+	// because no outsider occurs in them, such as public and archived rooms.
+	// Delete them at the end of a move, because deleteTenant of the guide for
+	// users leaves them.
+	ExtraRooms []string `json:"extra_rooms"`
 }
 
 // exporter is the state of one call of Export. Its memory grows with the users,
@@ -152,49 +168,15 @@ func (e *exporter) exportCluster(ctx context.Context) error {
 	return e.exportRoomsOf(ctx, "", func(*chatpb.Room) bool { return true })
 }
 
-// exportPart selects what deleteTenant of the guide for users deletes.
-func (e *exporter) exportPart(ctx context.Context) error {
-	if err := e.exportUsers(ctx, e.Users, false); err != nil {
-		return err
-	}
-
-	isExported := map[string]bool{} // several users can share a room
-	isNewAndPersonal := func(r *chatpb.Room) bool {
-		isMember := r.Role >= chatpb.MemberRole_MEMBER_ROLE_READER // not just invited or banned
-		matches := isMember && r.Key == "" && r.Kind != chatpb.RoomKind_ROOM_KIND_PUBLIC && !isExported[r.Id]
-		if matches {
-			isExported[r.Id] = true
-		}
-		return matches
-	}
-	for _, user := range e.Users {
-		if user == "" { // it would list the rooms of everybody
-			continue
-		}
-		if err := e.exportRoomsOf(ctx, user, isNewAndPersonal); err != nil && !errors.Is(err, client.ErrNoSuchUser) {
-			return err
-		}
-	}
-
-	if e.KeyPrefix == "" {
-		return nil
-	}
-	return e.exportRoomsOf(ctx, "", func(r *chatpb.Room) bool { return strings.HasPrefix(r.Key, e.KeyPrefix) })
-}
-
 // exportRoomsOf exports the matching rooms of a user, or of the cluster for "".
 func (e *exporter) exportRoomsOf(ctx context.Context, user string, matches func(*chatpb.Room) bool) error {
-	request := &adminpb.ListRoomsRequest{User: user, PageSize: pageSize}
-	for more := true; more; more = request.PageToken != "" {
-		page, err := migration.Retry(ctx, func() (*adminpb.ListRoomsResponse, error) {
-			return e.cluster.ListRooms(ctx, request)
-		})
+	for rooms, err := range e.listRooms(ctx, user) {
 		if err != nil {
 			return err
 		}
 
 		var ids []string
-		for _, room := range page.Rooms {
+		for _, room := range rooms {
 			if matches(room) {
 				ids = append(ids, room.Id)
 			}
@@ -202,26 +184,39 @@ func (e *exporter) exportRoomsOf(ctx context.Context, user string, matches func(
 		if err := e.exportRooms(ctx, ids); err != nil {
 			return err
 		}
-		request.PageToken = page.NextPageToken
 	}
 	return nil
 }
 
+// listRooms yields the pages of the rooms of a user, or of the cluster for "",
+// until the first error.
+func (e *exporter) listRooms(ctx context.Context, user string) iter.Seq2[[]*chatpb.Room, error] {
+	return func(yield func([]*chatpb.Room, error) bool) {
+		request := &adminpb.ListRoomsRequest{User: user, PageSize: pageSize}
+		for more := true; more; more = request.PageToken != "" {
+			page, err := migration.Retry(ctx, func() (*adminpb.ListRoomsResponse, error) {
+				return e.cluster.ListRooms(ctx, request)
+			})
+			if !yield(page.GetRooms(), err) {
+				return
+			}
+			request.PageToken = page.GetNextPageToken()
+		}
+	}
+}
+
 func (e *exporter) exportRooms(ctx context.Context, ids []string) error {
-	request := &adminpb.ExportRoomsRequest{RoomIds: ids}
-	for more := len(ids) > 0; more; more = request.PageToken != "" {
-		page, err := migration.Retry(ctx, func() (*adminpb.ExportRoomsResponse, error) {
-			return e.cluster.ExportRooms(ctx, request)
-		})
+	for records, err := range e.readRooms(ctx, ids) {
 		if err != nil {
 			return err
 		}
 
 		// An import needs each user before the first line that names the user.
-		if err := e.exportUsers(ctx, e.findNewUsers(page.Records), true); err != nil {
+		newUsers := slices.DeleteFunc(findUsers(records), func(user string) bool { return e.users[user] })
+		if err := e.exportUsers(ctx, newUsers, true); err != nil {
 			return err
 		}
-		for _, record := range page.Records {
+		for _, record := range records {
 			if err := e.writeRecord(ctx, record); err != nil {
 				return err
 			}
@@ -230,33 +225,47 @@ func (e *exporter) exportRooms(ctx context.Context, ids []string) error {
 		if err := e.endPage(); err != nil {
 			return err
 		}
-		request.PageToken = page.NextPageToken
 	}
 	return nil
 }
 
-// findNewUsers returns the users whom some records name, and who have no line.
-func (e *exporter) findNewUsers(records []*adminpb.ExportedRecord) (names []string) {
-	add := func(users ...string) {
-		for _, user := range users {
-			if user != "" && !e.users[user] {
-				names = append(names, user)
+// readRooms yields the pages of the records of some rooms, until the first error.
+func (e *exporter) readRooms(ctx context.Context, ids []string) iter.Seq2[[]*adminpb.ExportedRecord, error] {
+	return func(yield func([]*adminpb.ExportedRecord, error) bool) {
+		request := &adminpb.ExportRoomsRequest{RoomIds: ids}
+		for more := len(ids) > 0; more; more = request.PageToken != "" {
+			page, err := migration.Retry(ctx, func() (*adminpb.ExportRoomsResponse, error) {
+				return e.cluster.ExportRooms(ctx, request)
+			})
+			if !yield(page.GetRecords(), err) {
+				return
 			}
+			request.PageToken = page.GetNextPageToken()
 		}
 	}
+}
 
+// findUsers returns the users whom some records name.
+func findUsers(records []*adminpb.ExportedRecord) (names []string) {
 	for _, r := range records {
-		m := r.GetMessage()
-		add(r.GetRoom().GetDirectUsers()...)
-		add(r.GetMembership().GetUser(), r.GetMembership().GetInviter(), m.GetSender(), m.GetRequester())
-		add(m.GetMentions()...)
-		for _, reaction := range m.GetReactions() {
-			add(reaction.Users...)
-		}
+		names = append(names, r.GetRoom().GetDirectUsers()...)
+		names = append(names, r.GetMembership().GetUser(), r.GetMembership().GetInviter())
+		names = append(names, r.GetMessage().GetMentions()...)
+		names = append(names, findAuthors(r.GetMessage())...)
 	}
 
 	slices.Sort(names)
-	return slices.Compact(names)
+	return slices.DeleteFunc(slices.Compact(names), func(name string) bool { return name == "" })
+}
+
+// findAuthors returns the users whose erasure removes a message or one of its
+// reactions. m may be nil, and the result may have empty names.
+func findAuthors(m *adminpb.ImportedMessage) []string {
+	names := []string{m.GetSender(), m.GetRequester()}
+	for _, reaction := range m.GetReactions() {
+		names = append(names, reaction.Users...)
+	}
+	return names
 }
 
 // exportUsers writes the lines of those users who have none yet. A user without

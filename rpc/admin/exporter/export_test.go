@@ -115,7 +115,7 @@ func TestExport_OmitsWhatIsGone(t *testing.T) {
 	})
 }
 
-// TestExport_Tenant selects what deleteTenant of the guide deletes.
+// TestExport_Tenant selects what deleteTenant of the guide deletes or erases.
 func TestExport_Tenant(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx := t.Context()
@@ -128,16 +128,26 @@ func TestExport_Tenant(t *testing.T) {
 		must.Get(ann.Send(ctx, client.ToUser("sam"), client.Draft{Text: "acme: direct"}))
 		must.Get(bob.Send(ctx, client.ToUser("sam"), client.Draft{Text: "globex: direct"}))
 		must.Get(ann.CreatePrivateRoom(ctx, "plans"))
-		must.Get(ann.CreateRoom(ctx, "globex-may-join"))
+		own := must.Get(ann.CreateRoom(ctx, "own"))
+		shared := must.Get(ann.CreateRoom(ctx, "globex-has-left"))
+		must.Get(bob.JoinRoom(ctx, shared.Name))
+		s.post("globex-bob", client.ToRoom(shared.ID), "globex: before Bob has left")
+		must.Do(bob.LeaveRoom(ctx, shared.ID))
 		must.Get(bob.CreatePrivateRoom(ctx, "globex-invites", "ann"))
 		must.Do(sam.Block(ctx, "globex-bob"))
 
-		name, content := s.export(exporter.Options{KeyPrefix: "acme:", Users: []string{"ann", "nobody", "ann", ""}})
+		tenant := exporter.Options{KeyPrefix: "acme:", Users: []string{"ann", "nobody", "ann", ""}}
+		summary := must.Get(exporter.Export(ctx, s.app, filepath.Join(t.TempDir(), "chat.jsonl"), tenant))
+		assert.Equal(t, []string{own.ID}, summary.ExtraRooms)
+		assert.Equal(t, []string{shared.ID}, summary.SharedRooms)
+		assert.Equal(t, []string{"globex-bob"}, summary.Outsiders)
+
+		name, content := s.export(tenant)
 		assert.NotContains(t, content, "globex")
 		assert.NotContains(t, content, "nobody")
 
 		target := newCluster(t, 1)
-		assert.Equal(t, importer.Summary{Rooms: 3, Added: 2}, importFile(t, target, name))
+		assert.Equal(t, importer.Summary{Rooms: 4, Added: 2}, importFile(t, target, name))
 		assert.Equal(t, []string{"acme: order"}, texts(t, target.Client("sam"), "acme:order"))
 
 		_, content = s.export(exporter.Options{Users: []string{}})
@@ -471,10 +481,13 @@ func TestImport_BadFiles(t *testing.T) {
 		}
 		assert.Contains(t, must.Get(run(`"attachments":[{"file":"page"}]`)).Notes[0].Text, "has no sender")
 
-		_, err = run(`"sender":"ann","attachments":[{"file":"page","sha256":"00"}]`)
-		assert.Contains(t, fmt.Sprint(err), "sha256")
-		_, err = run(`"sender":"ann","attachments":[{"file":"page","thumbnail_file":"page"}]`)
-		assert.IsError(t, err, client.ErrInvalid)
+		for attachment, want := range map[string]string{
+			`"file":"page","sha256":"00"`:                  "sha256",
+			`"file":"page","thumbnail_file":"page"`:        "thumbnail",
+			`"uri":"chat-file:aaaaaaaaaaaaaaaaaaaaaaaaaa"`: "a file of a cluster",
+		} {
+			assert.Contains(t, must.Get(run(`"sender":"ann","attachments":[{` + attachment + `}]`)).Notes[0].Text, want)
+		}
 
 		must.Get(run(`"sender":"ann","attachments":[{"file":"page","name":"../../a.png","media_type":"image/png"}]`))
 		file := collect(app.History(ctx, client.ToKey("k"), client.Query{}))[0].Attachments[0]

@@ -3,9 +3,11 @@ package importer
 import (
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"slices"
@@ -15,6 +17,7 @@ import (
 	"example.com/chat/rpc/adminpb"
 	"example.com/chat/rpc/chatpb"
 	"example.com/chat/rpc/client"
+	"example.com/chat/rpc/internal/mediatype"
 )
 
 // pendingURI stands for a file until it is uploaded. No file has it, so a
@@ -27,10 +30,21 @@ type localFile struct {
 	name      string
 	mediaType string
 	sha256    string // in hex; may be empty
+	isPreview bool   // an avatar or a thumbnail, which clients load without asking
 
 	uri   *string // the field of a request that gets its URI
 	index int     // of its message or user in the request, or roomAvatar
 }
+
+// These are the limits of raftchat.v1.FileService for the name or the media type
+// of a file, and for an avatar or a thumbnail.
+const (
+	maxLabelBytes   = 256
+	maxPreviewBytes = 5 << 20
+	maxPreviewSide  = 1024
+)
+
+var previewTypes = []string{"image/png", "image/jpeg", "image/gif", "image/webp"}
 
 // roomAvatar is the localFile.index of the picture of a room.
 const roomAvatar = -1
@@ -52,24 +66,66 @@ func openFileDir(name string) (*os.Root, error) {
 	}
 }
 
-// checkFiles returns why the files of a record cannot be uploaded, or "".
+// checkFiles returns why the files of a record cannot be uploaded or used, or "".
 func (im *importer) checkFiles(files []localFile) (note string) {
 	for _, f := range files {
-		if im.dir == nil {
-			return fmt.Sprintf("the line has a file, but the directory %s is missing; copy it too", im.dirName)
-		}
+		note = cmp.Or(note, im.checkFile(f))
+	}
+	return note
+}
 
-		switch info, err := im.dir.Stat(f.path); {
-		case errors.Is(err, fs.ErrNotExist):
-			return fmt.Sprintf("a file is missing in %s; copy the directory again", im.dirName)
-		case err != nil, !info.Mode().IsRegular():
-			return fmt.Sprintf("a file is no regular file inside %s; correct its name", im.dirName)
-		case info.Size() > im.maxFileBytes:
-			return fmt.Sprintf("a file has more than the cluster's limit of %d bytes; "+
-				"raise max_file_bytes in its settings", im.maxFileBytes)
-		}
+func (im *importer) checkFile(f localFile) (note string) {
+	switch {
+	case f.path == "":
+		return fmt.Sprintf("a URI names a file of a cluster; put the file into %s, and name it instead", im.dirName)
+	case im.dir == nil:
+		return fmt.Sprintf("the line has a file, but the directory %s is missing; copy it too", im.dirName)
+	case max(len(f.name), len(f.mediaType)) > maxLabelBytes:
+		return fmt.Sprintf("the name or the media type of a file has more than %d bytes; shorten it", maxLabelBytes)
+	case !im.settings.StoresFiles:
+		return "the line has a file, but the cluster stores no files; give its nodes a bucket"
+	}
+
+	info, err := im.dir.Stat(f.path)
+	switch maxBytes := im.settings.Settings.GetMaxFileBytes(); {
+	case errors.Is(err, fs.ErrNotExist):
+		return fmt.Sprintf("a file is missing in %s; copy the directory again", im.dirName)
+	case err != nil, !info.Mode().IsRegular():
+		return fmt.Sprintf("a file is no regular file inside %s; correct its name", im.dirName)
+	case info.Size() > maxBytes:
+		return fmt.Sprintf("a file has more than the cluster's limit of %d bytes; raise max_file_bytes in its settings", maxBytes)
+	}
+
+	hash, image, err := im.examine(f)
+	switch {
+	case err != nil:
+		return fmt.Sprintf("a file in %s cannot be read; check its permissions", im.dirName)
+	case f.sha256 != "" && !strings.EqualFold(f.sha256, hash):
+		return "a file does not have the sha256 of its line; copy the file again"
+	case f.isPreview && !isSmallImage(image, info.Size()):
+		return fmt.Sprintf("an avatar or a thumbnail is no PNG, JPEG, GIF or WebP of at most 5 MiB and %[1]d by %[1]d pixels; "+
+			"convert the file, or make it smaller", maxPreviewSide)
 	}
 	return ""
+}
+
+// examine reads a file as its upload will. hash is its SHA-256 in hex.
+func (im *importer) examine(f localFile) (hash string, image mediatype.File, err error) {
+	content, err := im.dir.Open(f.path)
+	if err != nil {
+		return "", image, err
+	}
+	defer func() { _ = content.Close() }() // only read
+
+	sum := sha256.New()
+	image = mediatype.Verify(mediatype.Claimed(f.mediaType, cmp.Or(f.name, f.path)), io.TeeReader(content, sum))
+	_, err = io.Copy(sum, content)
+	return hex.EncodeToString(sum.Sum(nil)), image, err
+}
+
+func isSmallImage(image mediatype.File, size int64) bool {
+	pixels := uint64(image.Width) * uint64(image.Height)
+	return slices.Contains(previewTypes, image.Type) && size <= maxPreviewBytes && pixels <= maxPreviewSide*maxPreviewSide
 }
 
 // uploadFiles uploads the files of a batch, and puts their URIs into its request.
@@ -122,15 +178,13 @@ func (im *importer) upload(ctx context.Context, f localFile) (uri string, err er
 		return "", err
 	}
 	if f.sha256 != "" && !strings.EqualFold(f.sha256, hex.EncodeToString(stored.Sha256)) {
-		return "", errors.New("the content does not have the sha256 of its line; copy the file again")
+		return "", errors.New("the file has changed during the import, and no longer has the sha256 of its line")
 	}
 	return stored.Uri, nil
 }
 
-// readMaxFileBytes returns the size of the largest file that a cluster accepts.
-func (im *importer) readMaxFileBytes(ctx context.Context) (int64, error) {
-	resp, err := migration.Retry(ctx, func() (*adminpb.GetSettingsResponse, error) {
+func (im *importer) readSettings(ctx context.Context) (*adminpb.GetSettingsResponse, error) {
+	return migration.Retry(ctx, func() (*adminpb.GetSettingsResponse, error) {
 		return im.cluster.GetSettings(ctx, &adminpb.GetSettingsRequest{})
 	})
-	return resp.GetSettings().GetMaxFileBytes(), err
 }

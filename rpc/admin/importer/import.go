@@ -8,7 +8,6 @@ import (
 	"maps"
 	"os"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -45,7 +44,8 @@ type Options struct {
 	// apply to a room whose line has the field public, as in an export.
 	Public bool
 	// Users replaces the names of users in the file. Other names stay. Only a
-	// name that it returns may be that of an account with a password.
+	// name that it returns may be that of a bot, a guest, an account with a
+	// password, or an account that has another source ID.
 	Users map[string]string
 	// Progress is called often with the part of the file that has been read,
 	// from 0 to 1. It may be nil.
@@ -56,21 +56,23 @@ type Options struct {
 // fills the batches, and workerCount goroutines send them.
 type importer struct {
 	Options
+	input
 	cluster *admin.Client
 	checker *checker
 
-	dir          *os.Root // has the stored files; nil if there is none
-	dirName      string
-	maxFileBytes int64
+	dir      *os.Root // has the stored files; nil if there is none
+	dirName  string
+	settings *adminpb.GetSettingsResponse // nil without dir
 
-	displayNames map[string]string // of users
-	confirmed    map[string]bool   // the values of Users
-	sourceIDs    map[string]string // by the names of users in lower case
-	pending      map[room]*batch   // by room.folded
-	members      map[room][]string // all that the file has listed
-	public       map[room]bool     // as the file says
-	skipped      map[uint64]int64  // times of the messages with bad files, by checker.key
-	accounts     *batch            // the users who are not sent yet, or nil
+	displayNames map[string]string                  // of users
+	confirmed    map[string]bool                    // the values of Users
+	namesakes    map[string][]*adminpb.ImportedUser // the users with source IDs, by foldName
+	uniqueNames  map[string]room                    // see claimName
+	pending      map[room]*batch                    // by room.folded
+	members      map[room][]string                  // all that the file has listed
+	public       map[room]bool                      // as the file says
+	skipped      map[uint64]int64                   // times of the messages with bad files, by checker.key
+	accounts     *batch                             // the users who are not sent yet, or nil
 	pendingBytes int
 	// queues has a queue for each worker. A room always has the same worker, so
 	// that its batches stay in order.
@@ -92,6 +94,7 @@ type batch struct {
 	places  []place
 	files   []localFile
 	bytes   int
+	err     error // why the batch must not be sent, or nil
 }
 
 // add adds the place and the files of a record that the request has got.
@@ -118,13 +121,14 @@ func Import(ctx context.Context, cluster *admin.Client, name string, o Options) 
 	}
 	defer func() { _ = f.Close() }() // only read
 
-	read, total, err := newReader(f, newLabelFinder(ctx, cluster, o.Users))
+	in, err := openInput(f, newLabelFinder(ctx, cluster, o.Users))
 	if err != nil {
 		return Summary{}, err
 	}
 
 	im := &importer{
 		Options:      o,
+		input:        in,
 		cluster:      cluster,
 		checker:      newChecker(),
 		displayNames: map[string]string{},
@@ -132,7 +136,8 @@ func Import(ctx context.Context, cluster *admin.Client, name string, o Options) 
 		pending:      map[room]*batch{},
 		confirmed:    map[string]bool{},
 		members:      map[room][]string{},
-		sourceIDs:    map[string]string{},
+		namesakes:    map[string][]*adminpb.ImportedUser{},
+		uniqueNames:  map[string]room{},
 		public:       map[room]bool{},
 		skipped:      map[uint64]int64{},
 		dirName:      migration.FileDir(name),
@@ -146,15 +151,15 @@ func Import(ctx context.Context, cluster *admin.Client, name string, o Options) 
 	}
 	if im.dir != nil {
 		defer func() { _ = im.dir.Close() }() // only read
-		if im.maxFileBytes, err = im.readMaxFileBytes(ctx); err != nil {
+		if im.settings, err = im.readSettings(ctx); err != nil {
 			return Summary{}, err
 		}
 	}
-	return im.run(ctx, read, total)
+	return im.run(ctx)
 }
 
-// run sends the records of a file, whose reader ends at total.
-func (im *importer) run(ctx context.Context, read reader, total int64) (Summary, error) {
+// run sends the records of the file.
+func (im *importer) run(ctx context.Context) (Summary, error) {
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	var workers sync.WaitGroup
@@ -175,10 +180,10 @@ func (im *importer) run(ctx context.Context, read reader, total int64) (Summary,
 		})
 	}
 
-	err := read(func(r record) error {
+	err := im.read(func(r record) error {
 		im.add(r)
 		if im.Progress != nil {
-			im.Progress(min(1, float64(r.done)/float64(total)))
+			im.Progress(min(1, float64(r.done)/float64(im.total)))
 		}
 		return context.Cause(ctx)
 	})
@@ -206,7 +211,7 @@ func (im *importer) add(r record) {
 		im.displayNames[r.user] = r.displayName
 	}
 	if r.sourceID != "" {
-		im.sourceIDs[strings.ToLower(r.user)] = r.sourceID
+		im.addSourceID(r)
 	}
 
 	isSkipped := r.note != "" && r.kind != cleaned
@@ -264,6 +269,7 @@ func (im *importer) addAccount(r record) {
 	}
 
 	b := im.accounts
+	r.account.SourceId = cmp.Or(r.account.SourceId, im.sourceID(r.user))
 	b.request.Users = append(b.request.Users, r.account)
 	if im.confirmed[r.user] {
 		b.request.ConfirmedUsers = append(b.request.ConfirmedUsers, r.user)
@@ -402,7 +408,7 @@ func (im *importer) sizeOf(m *adminpb.ImportedMessage) int {
 	size := proto.Size(m)
 	for _, reaction := range m.Reactions {
 		for _, user := range reaction.Users {
-			size += len(user) + len(im.sourceIDs[strings.ToLower(user)]) + len(im.displayNames[user])
+			size += len(user) + len(im.sourceID(user)) + len(im.displayNames[user])
 		}
 	}
 	return size
@@ -474,11 +480,12 @@ func (im *importer) flush(r room) {
 	im.pendingBytes -= b.bytes
 
 	b.request.Public = im.isPublic(b.room)
+	b.err = im.claimName(b)
 	b.request.DisplayNames = map[string]string{}
 	b.request.UserSourceIds = map[string]string{}
 	confirmed := map[string]bool{}
 	identify := func(user string) {
-		if id := im.sourceIDs[strings.ToLower(user)]; id != "" {
+		if id := im.sourceID(user); id != "" {
 			b.request.UserSourceIds[user] = id
 		}
 		if im.confirmed[user] {
@@ -518,7 +525,12 @@ func (im *importer) flush(r room) {
 
 // sendBatch sends a batch with its files, and adds the response to the summary.
 func (im *importer) sendBatch(ctx context.Context, b *batch) error {
+	if b.err != nil {
+		return b.err
+	}
+
 	var resp *adminpb.ImportMessagesResponse
+	b.request.ExportTime = im.exportTime
 	files, err := im.uploadFiles(ctx, b)
 	if err == nil {
 		resp, err = im.call(ctx, b.request)

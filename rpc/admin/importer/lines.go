@@ -25,30 +25,38 @@ import (
 	"example.com/chat/rpc/chatpb"
 )
 
-// requireComplete returns an error if a file has the first line of an export, but
-// not its last one. Its rooms could lack messages, members and bans.
-func requireComplete(f io.ReaderAt, size int64) error {
+// readExportTime returns when an export was made, or nil for another file. It
+// fails if a file has the first line of an export, but not its last one. Its
+// rooms could lack messages, members and bans.
+func readExportTime(f io.ReaderAt, size int64) (*timestamppb.Timestamp, error) {
 	const maxMarkBytes = 256
 	head := make([]byte, min(size, maxMarkBytes))
 	tail := make([]byte, len(head))
 	_, headErr := f.ReadAt(head, 0)
 	_, tailErr := f.ReadAt(tail, size-int64(len(tail)))
 	if err := cmp.Or(headErr, tailErr); err != nil {
-		return err
+		return nil, err
 	}
 
-	markOf := func(text []byte) string {
-		var l migration.Line
+	parseMark := func(text []byte) (l migration.Line) {
 		_ = json.Unmarshal(bytes.TrimPrefix(text, byteOrderMark), &l) // any other text is no mark
-		return l.Export
+		return l
 	}
-	first, _, _ := bytes.Cut(head, []byte("\n"))
+	firstLine, _, _ := bytes.Cut(head, []byte("\n"))
 	tail = bytes.TrimSpace(tail)
-	last := tail[bytes.LastIndexByte(tail, '\n')+1:]
-	if markOf(first) == migration.Begin && markOf(last) != migration.End {
-		return errors.New("the export is incomplete, because its last line is missing; copy it again, or export again")
+	first := parseMark(firstLine)
+	last := parseMark(tail[bytes.LastIndexByte(tail, '\n')+1:])
+
+	switch {
+	case first.Export != migration.Begin:
+		return nil, nil
+	case last.Export != migration.End:
+		return nil, errors.New("the export is incomplete, because its last line is missing; copy it again, or export again")
 	}
-	return nil
+
+	var p fieldParser
+	exportTime := p.optionalTime("the time of the first line", first.Time)
+	return exportTime, p.err
 }
 
 var byteOrderMark = []byte("\ufeff")
@@ -233,7 +241,7 @@ func fillUser(rec *record, l *migration.Line) error {
 			RejectNewContacts: l.RejectNewContacts,
 		},
 	}
-	rec.addFile(localFile{path: l.AvatarFile, uri: &rec.account.AvatarUri})
+	rec.addFile(localFile{path: l.AvatarFile, isPreview: true, uri: &rec.account.AvatarUri})
 	return p.err
 }
 
@@ -254,7 +262,7 @@ func fillRoom(rec *record, l *migration.Line) error {
 		CreateTime:     p.optionalTime("time", l.Time),
 		Rules:          parseProto[chatpb.Rules](&p, "rules", l.Rules),
 	}
-	rec.addFile(localFile{path: l.AvatarFile, uri: &rec.details.AvatarUri})
+	rec.addFile(localFile{path: l.AvatarFile, isPreview: true, uri: &rec.details.AvatarUri})
 	return p.err
 }
 
@@ -304,7 +312,7 @@ func fillMessage(rec *record, l *migration.Line) error {
 			Data:         a.Data,
 		}
 		rec.addFile(localFile{path: a.File, name: a.Name, mediaType: a.MediaType, sha256: a.SHA256, uri: &out.Uri})
-		rec.addFile(localFile{path: a.ThumbnailFile, uri: &out.ThumbnailUri})
+		rec.addFile(localFile{path: a.ThumbnailFile, isPreview: true, uri: &out.ThumbnailUri})
 		m.Attachments = append(m.Attachments, out)
 	}
 
@@ -330,9 +338,10 @@ func fillMember(rec *record, l *migration.Line) error {
 	return p.err
 }
 
-// addFile adds a file to the record, unless its path is empty.
+// addFile adds a file to the record, unless it has neither a path nor the URI of a
+// stored file. checkFile rejects such a URI.
 func (r *record) addFile(f localFile) {
-	if f.path != "" {
+	if f.path != "" || strings.HasPrefix(*f.uri, migration.FileScheme) {
 		*f.uri = pendingURI
 		r.files = append(r.files, f)
 	}

@@ -16,6 +16,7 @@ import (
 	"strings"
 
 	"golang.org/x/text/unicode/norm"
+	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"example.com/chat/rpc/adminpb"
 )
@@ -43,12 +44,15 @@ type room struct {
 // canonicalForm returns the same value for the usual spellings of a room. It
 // keeps the case of users, because only the cluster knows whether that counts.
 func (r room) canonicalForm() room {
-	r.name = strings.ToLower(norm.NFKC.String(r.name))
+	r.name = foldName(r.name)
 	if strings.ToLower(r.direct[0]) > strings.ToLower(r.direct[1]) {
 		r.direct = [2]string{r.direct[1], r.direct[0]}
 	}
 	return r
 }
+
+// foldName returns the same text for the usual spellings of a name.
+func foldName(name string) string { return strings.ToLower(norm.NFKC.String(name)) }
 
 // folded returns the same value for all rooms that may be the same one.
 func (r room) folded() room {
@@ -98,31 +102,37 @@ const maxRecordBytes = 1 << 20
 // returns an error.
 type reader func(yield func(record) error) error
 
-// newReader recognizes the format of a file. total is the value that
-// record.done has at the end.
-func newReader(f *os.File, findLabels labelFinder) (read reader, total int64, err error) {
+// input is a file whose format is known.
+type input struct {
+	read       reader
+	total      int64                  // record.done at the end
+	exportTime *timestamppb.Timestamp // nil unless package exporter has written the file
+}
+
+// openInput recognizes the format of a file.
+func openInput(f *os.File, findLabels labelFinder) (input, error) {
 	info, err := f.Stat()
 	if err != nil {
-		return nil, 0, err
+		return input{}, err
 	}
 	if !info.Mode().IsRegular() {
-		return nil, 0, errors.New("not a regular file; name a ZIP archive of Slack, or a file with lines of JSON")
+		return input{}, errors.New("not a regular file; name a ZIP archive of Slack, or a file with lines of JSON")
 	}
 
 	magic := make([]byte, 2)
 	if _, err := f.ReadAt(magic, 0); err != nil && !errors.Is(err, io.EOF) {
-		return nil, 0, err
+		return input{}, err
 	}
 
 	if bytes.Equal(magic, []byte("PK")) {
 		export, err := openSlack(f, info.Size(), findLabels)
 		if err != nil {
-			return nil, 0, err
+			return input{}, err
 		}
-		return export.read, export.total, nil
+		return input{read: export.read, total: export.total}, nil
 	}
-	if err := requireComplete(f, info.Size()); err != nil {
-		return nil, 0, err
-	}
-	return func(yield func(record) error) error { return readLines(f, yield) }, info.Size(), nil
+
+	exportTime, err := readExportTime(f, info.Size())
+	read := func(yield func(record) error) error { return readLines(f, yield) }
+	return input{read, info.Size(), exportTime}, err
 }

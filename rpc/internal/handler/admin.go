@@ -188,7 +188,7 @@ func (s adminService) ResolveReport(
 }
 
 func (s adminService) GetSettings(context.Context, *adminpb.GetSettingsRequest) (*adminpb.GetSettingsResponse, error) {
-	resp := &adminpb.GetSettingsResponse{}
+	resp := &adminpb.GetSettingsResponse{StoresFiles: s.options.Bucket.Exists() == nil}
 	return resp, s.withView(func(v *state.View) error {
 		all, err := v.Settings()
 		resp.Settings = toSettings(all)

@@ -56,9 +56,11 @@ var outcomeNotes = map[state.ImportOutcome]struct {
 	state.ImportLive: {noteRejected, "the room or thread has a message that was not imported; " +
 		"import into a new room"},
 	state.ImportRoomDeleted: {noteRejected, "the room, or a user of the direct room, was deleted after an earlier import; " +
-		"to bring the messages back, choose another room name or key, or release the name of the user"},
+		"to bring the messages back, make a new export, choose another room name or key, or release the name of the user"},
 	state.ImportUserDeleted: {noteRejected, "the user was deleted after an earlier import; " +
-		"to bring the account back, release its name"},
+		"to bring the account back, make a new export, or release its name"},
+	state.ImportSenderReplaced: {noteRejected, "an earlier import has added the message for an account that was deleted " +
+		"since, perhaps with the message; delete the room in this cluster, and import again"},
 	state.ImportNotInRoom: {noteRejected, "the member is none of the two users of the direct room; correct the line"},
 }
 
@@ -69,7 +71,7 @@ type importCall struct {
 	request   *adminpb.ImportMessagesRequest
 	response  adminpb.ImportMessagesResponse
 	confirmed map[string]bool // the account names of request.ConfirmedUsers
-	// readersErr is not nil if the room must get no new messages.
+	// readersErr is not nil if the room must get no new messages and members.
 	readersErr error
 
 	// The fields below belong to the next command.
@@ -168,12 +170,13 @@ func (c *importCall) flushCommand(ctx context.Context) error {
 func (c *importCall) beginCommand() (err error) {
 	r := c.request
 	c.command = &state.ImportMessages{
-		RoomKey:     r.RoomKey,
-		SourceId:    r.SourceId,
-		Public:      r.Public,
-		DisplayName: r.DisplayName,
-		Topic:       r.Topic,
-		Details:     toImportedDetails(r.Details),
+		RoomKey:      r.RoomKey,
+		SourceId:     r.SourceId,
+		Public:       r.Public,
+		DisplayName:  r.DisplayName,
+		Topic:        r.Topic,
+		Details:      toImportedDetails(r.Details),
+		ExportTimeMs: uint64(max(r.ExportTime.AsTime().UnixMilli(), 0)),
 	}
 	c.users = map[string]uint32{}
 	c.sources = nil
@@ -260,7 +263,7 @@ func (c *importCall) appendUser(field, user, displayName, sourceID string) (uint
 		Name:        name,
 		Skeleton:    text.Skeleton(name),
 		DisplayName: displayName,
-		Unconfirmed: c.options.Authenticator == nil && !c.confirmed[name],
+		Unconfirmed: !c.confirmed[name],
 		Key:         importKey(sourceID),
 	})
 	return c.users[user], nil
@@ -470,11 +473,13 @@ func (c *importCall) explainTakenName(rejection error) error {
 // reads the state.
 func (c *importCall) runCommand(ctx context.Context) (outcomes []state.ImportOutcome, err error) {
 	if c.request.ValidateOnly || c.readersErr != nil {
+		addsMembers := false
 		err = c.withView(func(v *state.View) (err error) {
+			addsMembers = v.ImportAddsMembers(c.command)
 			outcomes, err = v.CheckImport(c.command)
 			return err
 		})
-		if err == nil && slices.Contains(outcomes, state.ImportAdded) {
+		if err == nil && (addsMembers || slices.Contains(outcomes, state.ImportAdded)) {
 			err = c.readersErr
 		}
 		if err != nil || c.request.ValidateOnly {

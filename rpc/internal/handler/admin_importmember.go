@@ -32,7 +32,7 @@ func (c *importCall) addMembers(ctx context.Context) error {
 			return err
 		}
 		delete(unlisted, name)
-		if !readers[name] && room.LastSeq == 0 {
+		if !readers[name] {
 			missing = append(missing, member)
 		}
 	}

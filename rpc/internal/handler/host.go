@@ -203,11 +203,11 @@ func (s hostService) proposeWithAccounts(
 			continue
 		}
 
-		// EnsureRoom skips a deleted user, so the next users need their accounts.
+		// If the command skips this user, the next users need their accounts.
 		unknown = name
-		if isDeleted, err := s.isDeletedName(name); err != nil {
+		if isSkipped, err := s.skipsUser(ctx, payload, name); err != nil {
 			return nil, err
-		} else if !isDeleted {
+		} else if !isSkipped {
 			break
 		}
 	}
@@ -217,6 +217,24 @@ func (s hostService) proposeWithAccounts(
 		err = s.explainUnknownUser(err, unknown)
 	}
 	return result, err
+}
+
+// skipsUser reports whether a command continues without a user who has no account.
+func (s hostService) skipsUser(ctx context.Context, payload proto.Message, name string) (skips bool, err error) {
+	c, isEnsureRoom := payload.(*state.EnsureRoom)
+	if !isEnsureRoom || !c.RemoveOthers {
+		return s.isDeletedName(name)
+	}
+
+	// Another node may have created the room just now.
+	if err := s.waitLinearizable(ctx); err != nil {
+		return false, err
+	}
+	err = s.withView(func(v *state.View) (err error) {
+		skips, err = v.SkipsMember(c, name)
+		return err
+	})
+	return skips, err
 }
 
 // explainUnknownUser adds the user and the next step to an ErrNoSuchUser.

@@ -47,11 +47,21 @@ func exportData(ctx context.Context, c *call) error {
 	if err := c.printExport(name, summary, start); err != nil {
 		return err
 	}
-	if n := len(summary.LostFiles); n > 0 {
-		return fmt.Errorf("the export lacks %d of the files, because the bucket has lost or corrupted them; it has "+
+	return checkExport(summary)
+}
+
+// checkExport returns an error if an export lacks something.
+func checkExport(s exporter.Summary) (err error) {
+	if n := len(s.LostFiles); n > 0 {
+		err = fmt.Errorf("the export lacks %d of the files, because the bucket has lost or corrupted them; it has "+
 			"all other data; restore these files in the bucket and export again, or use the export without them", n)
 	}
-	return nil
+	if n := len(s.SharedRooms); n > 0 {
+		err = errors.Join(err, fmt.Errorf("the export lacks %d of the rooms of these users, because they share them with "+
+			"outsiders; erasing the users would remove their messages there; add the outsiders to --user-list if they "+
+			`belong to the tenant, or see "Shared rooms" in examples/docs/howto/capacity.md`, n))
+	}
+	return err
 }
 
 // selectExport returns the options that the flags select. It rejects an empty
@@ -110,12 +120,15 @@ func (c *call) printExport(name string, s exporter.Summary, start time.Time) err
 	if more := len(s.LostFiles) - maxShownLines; more > 0 {
 		fmt.Fprintf(&text, "and %d more, which --json lists\n", more)
 	}
+	printAll(&text, "extra rooms, which deleteTenant leaves", s.ExtraRooms)
+	printAll(&text, "shared rooms, which are not exported", s.SharedRooms)
+	printAll(&text, "some outsiders in these rooms", s.Outsiders[:min(len(s.Outsiders), maxShownLines)])
 	if s.Rooms == 0 && c.keyPrefix+c.userList != "" {
 		text.WriteString("warning: the flags select no room; admin list-rooms shows the rooms with their keys\n")
 	}
 
-	if s.LostFiles == nil {
-		s.LostFiles = []string{} // JSON has a list in any case
+	for _, list := range []*[]string{&s.LostFiles, &s.SharedRooms, &s.Outsiders, &s.ExtraRooms} {
+		*list = append([]string{}, *list...) // JSON has a list in any case
 	}
 	object := struct {
 		exporter.Summary
@@ -124,4 +137,11 @@ func (c *call) printExport(name string, s exporter.Summary, start time.Time) err
 	}{s, name, exporter.FileDir(name)}
 	return c.print(object, "%sexported to %s and the directory %s\nusers: %d, rooms: %d, messages: %d, files: %d, time: %v",
 		&text, object.File, object.Directory, s.Users, s.Rooms, s.Messages, s.Files, time.Since(start).Round(100*time.Millisecond))
+}
+
+// printAll adds a line with a list, unless that is empty.
+func printAll(text *strings.Builder, label string, list []string) {
+	if len(list) > 0 {
+		fmt.Fprintf(text, "%s: %s\n", label, strings.Join(list, " "))
+	}
 }

@@ -82,7 +82,7 @@ func (c *call) defineFlags() (all, connection *pflag.FlagSet) {
 	all.StringVar(&c.keyPrefix, "key-prefix", "",
 		"export only the rooms whose keys begin with this `text`, such as acme:, and what --user-list selects")
 	all.StringVar(&c.userList, "user-list", "", "a text `file` with one user in each line; export only these users, "+
-		"their direct rooms, their private rooms without a key, and what --key-prefix selects")
+		"their direct and private rooms, the other rooms that only they use, and what --key-prefix selects")
 	c.adminFlags.addTo(all)
 
 	connection = pflag.NewFlagSet("", pflag.ContinueOnError)

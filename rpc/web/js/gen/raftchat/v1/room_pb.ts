@@ -1241,7 +1241,8 @@ export type Member = Message<"raftchat.v1.Member"> & {
 
   /**
    * The read marker of the member; see Room.read_seq. It is 0 if Privacy hides
-   * the marker, if the member blocks the caller, or if the account is deleted.
+   * the marker, if the member blocks the caller, if the room hides its silent
+   * members from the caller, or if the account is deleted.
    * A caller who hides read markers also gets 0 in the caller's own entry, and
    * finds that marker in Room.read_seq.
    *
