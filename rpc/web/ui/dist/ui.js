@@ -10,5 +10,5 @@
   temml: MIT
 */
 import "./client.js";
-import "./ui/chunk-XJHKNBHP.js";
-export * from "./ui/index-W7YFDIZR.js";
+import "./ui/chunk-BXXOGUKM.js";
+export * from "./ui/index-7QQU7HXU.js";
