@@ -155,3 +155,44 @@ func TestJoin_CopyOfLeader(t *testing.T) {
 		t.Errorf("the request went to %q: %v", addr, err)
 	}
 }
+
+// restartedLeader leads before it has applied its log, which removes the server
+// "b/1", and raises the level to 2.
+type restartedLeader struct {
+	Raft
+	hasApplied bool
+}
+
+func (*restartedLeader) Servers() ([]nodeinfo.Server, uint64, error) { return nil, 1, nil }
+func (*restartedLeader) AddNonvoter(string, string, uint64) error    { return nil }
+
+func (r *restartedLeader) Linearizable(context.Context) error {
+	r.hasApplied = true
+	return nil
+}
+
+func (r *restartedLeader) Level() uint32 {
+	if !r.hasApplied {
+		return 1
+	}
+	return 2
+}
+
+func (r *restartedLeader) RemovedServers() ([]nodeinfo.Removal, error) {
+	if !r.hasApplied {
+		return nil, nil
+	}
+	return []nodeinfo.Removal{{ServerID: "b/1"}}, nil
+}
+
+// TestAdmitNode_NewLeader: a leader that has just started rejects the nodes that
+// its predecessor would have rejected.
+func TestAdmitNode_NewLeader(t *testing.T) {
+	for want, n := range map[error]nodeinfo.Info{
+		chaterr.ErrNodeRemoved:   {ID: "b", ServerID: "b/1", Address: "b:1", Level: 2},
+		chaterr.ErrUpgradeNeeded: {ID: "c", ServerID: "c/1", Address: "c:1", Level: 1},
+	} {
+		m := New(Options{Raft: new(restartedLeader), Logger: zap.NewNop()})
+		assert.IsError(t, m.admitNode(t.Context(), n), want)
+	}
+}

@@ -39,6 +39,9 @@ func (l *fakeServers) Servers() ([]nodeinfo.Server, uint64, error) {
 	return l.servers, l.version.Load(), nil
 }
 
+func (*fakeServers) Linearizable(context.Context) error          { return nil }
+func (*fakeServers) RemovedServers() ([]nodeinfo.Removal, error) { return nil, nil }
+
 // levelPeers are servers that respond with their levels.
 type levelPeers struct {
 	Peers

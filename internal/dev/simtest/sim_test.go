@@ -95,6 +95,7 @@ var schedules = []struct {
 // regressions has the seeds that have found a fault, by schedule.
 var regressions = map[string][]uint64{
 	"faults":         {965},
+	"operators":      {270101000004},
 	"fleets":         {420741, 421094, 430128, 450188},
 	"bootstrapNodes": {1, 2},
 }
