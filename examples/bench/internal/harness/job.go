@@ -160,7 +160,7 @@ func Main(d Driver) {
 	var err error
 	switch {
 	case !IsDriverProcess():
-		err = errors.New("this is a driver; use go -C examples/bench run .")
+		err = errors.New(`this is a driver; use "go -C examples/bench run ." instead`)
 	case os.Args[1] == jobRole:
 		err = runJob(d, os.Args[2])
 	default:
