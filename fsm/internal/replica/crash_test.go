@@ -22,7 +22,7 @@ import (
 	"example.com/chat/internal/state"
 )
 
-var cuts = flag.Int("cuts", defaultCuts, "TestPower_EveryWrite checks every n-th power cut")
+var cuts = flag.Int("cuts", defaultCuts, "TestPower_EveryWrite checks every n-th power loss")
 
 // crashHistory is what one machine has done, with what a power loss at each
 // place would have left.
