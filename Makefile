@@ -96,7 +96,7 @@ race-others:
 		./internal/peer ./internal/peer/tunnel ./fsm/internal/replica/rafttransport ./internal/fanout ./internal/base/connlimit ./internal/base/limit \
 		./internal/base/grpcdial ./fsm/internal/replica/admission ./fsm/internal/replica/clock ./fsm/internal/maintenance ./rpc/internal/operator ./fsm/internal/fencing ./fsm/bucket/...
 
-# long looks for new faults each night, and should take at most an hour on two cores. It needs npm and Debian's chromium.
+# long looks for new faults each night, and takes up to an hour on two cores. It needs npm and Debian's chromium.
 long: long-seeds long-race long-fuzz long-browser long-bench long-modules long-builds
 
 # With the settings of .ci/run, these targets share its compiled packages.
