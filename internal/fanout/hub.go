@@ -5,7 +5,8 @@
 // [ErrLagged], and its subscriber reads the missed events from the state.
 //
 // In a room with many subscribers, events wait for up to half a second, so that
-// several of them share a write to each client; see [MinCrowd].
+// several of them share a write to each client; see [MinCrowd]. A node that is
+// short of CPU time lets them wait longer; see [Hub.Slowdown].
 //
 // The hub also distributes signals and changes of presence. These are not
 // stored, so a slow subscriber loses its oldest signals.
@@ -43,9 +44,9 @@ var ErrClosed = errors.New("closed")
 // Hub holds the subscriptions and watches of a node. It is safe for concurrent
 // use.
 type Hub struct {
-	// These run the functions of [Subscription.Park]. Crowds have their own
-	// queue, so that other rooms do not wait for thousands of writes.
-	resumed, resumedCrowds RunQueue
+	// resumed runs the functions of [Subscription.Park]. Crowded rooms have their
+	// own queue, so that other rooms do not wait for thousands of writes.
+	resumed, crowds RunQueue
 
 	endedSessions atomic.Uint64 // so far; see [Batch.Convert]
 
@@ -56,6 +57,7 @@ type Hub struct {
 	rooms    map[uint64]map[*Subscription]struct{}
 	watches  map[state.Actor]map[*Watch]struct{}
 	pauses   map[uint64]*pause // by room
+	slowdown slowdown
 	closed   bool
 	toWake   []*Subscription // to be woken at the end of the current call
 
@@ -69,6 +71,7 @@ func NewHub() *Hub {
 		rooms:            map[uint64]map[*Subscription]struct{}{},
 		watches:          map[state.Actor]map[*Watch]struct{}{},
 		pauses:           map[uint64]*pause{},
+		slowdown:         slowdown{factor: 1},
 		presenceWatchers: map[uint64]map[*Subscription]struct{}{},
 	}
 }
@@ -329,6 +332,7 @@ func (h *Hub) deliverLocked(subscriptions map[*Subscription]struct{}, events []s
 		batch.textBytes += events[i].Bytes()
 	}
 
+	var urgent []*Subscription
 	for s := range subscriptions {
 		if e := &events[0]; e.Parent != 0 && !e.Kind.Private() {
 			// Only members of the parent room receive the events of a thread.
@@ -339,10 +343,15 @@ func (h *Hub) deliverLocked(subscriptions map[*Subscription]struct{}, events []s
 			}
 		}
 
-		isUrgent := s.push(batch)
-		if isUrgent || !isPaused {
+		switch isUrgent := s.push(batch); {
+		case !isPaused:
 			h.scheduleWakeLocked(s)
+		case isUrgent:
+			urgent = append(urgent, s)
 		}
+	}
+	if len(urgent) > 0 {
+		h.wakeInTurns(sortCrowd(urgent), func() {})
 	}
 }
 
@@ -383,13 +392,14 @@ func (h *Hub) Close() {
 	}
 }
 
-// push queues a batch, and reports whether the subscriber must be woken even
-// during a pause, because the queue might overflow.
+// push queues a batch. It reports whether the subscriber must be woken even
+// during a pause, because this batch has filled an eighth of the queue, or has
+// not fitted into it.
 func (s *Subscription) push(b *Batch) (isUrgent bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.endErr != nil {
-		return true
+		return false
 	}
 	if s.queuedEvents+len(b.Events) > maxQueuedEvents || s.queuedBytes+b.textBytes > maxQueuedBytes {
 		s.queue = nil
@@ -397,9 +407,14 @@ func (s *Subscription) push(b *Batch) (isUrgent bool) {
 		return true
 	}
 
+	wasFilling := s.isFillingLocked()
 	s.queue = append(s.queue, b)
 	s.queuedEvents += len(b.Events)
 	s.queuedBytes += b.textBytes
+	return s.isFillingLocked() && !wasFilling
+}
+
+func (s *Subscription) isFillingLocked() bool {
 	return s.queuedEvents >= maxQueuedEvents/8 || s.queuedBytes >= maxQueuedBytes/8
 }
 
@@ -414,17 +429,30 @@ func (s *Subscription) end(err error) {
 
 // Wake makes the current or the next call of [Subscription.Next] return, even
 // if there are no events. It does not block.
-func (s *Subscription) Wake() { s.wakeIn(&s.hub.resumed) }
-
-func (s *Subscription) wakeIn(queue *RunQueue) {
-	s.mu.Lock()
-	wait.Notify(s.wake)
-	resume := s.resume
-	s.resume = nil
-	s.mu.Unlock()
-	if resume != nil {
-		queue.Add(resume)
+func (s *Subscription) Wake() {
+	if resume := s.notify(); resume != nil {
+		s.hub.resumed.Add(resume)
 	}
+}
+
+// wakeHere is like Wake, but runs a parked subscriber on this goroutine. While
+// wakeHere waits in a [RunQueue], the subscriber stays parked, so an event of
+// another room still reaches it immediately.
+func (s *Subscription) wakeHere() {
+	if resume := s.notify(); resume != nil {
+		resume()
+	}
+}
+
+// notify lets Next return. If the subscriber is parked, the caller must run the
+// result.
+func (s *Subscription) notify() (resume func()) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	wait.Notify(s.wake)
+	resume = s.resume
+	s.resume = nil
+	return resume
 }
 
 // Park lets a subscriber wait without a goroutine. It returns false if

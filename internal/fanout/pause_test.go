@@ -77,22 +77,68 @@ func TestPause_Exceptions(t *testing.T) {
 }
 
 // TestPause_OtherRoomOvertakes: a small room is served while a crowd still waits
-// for a CPU.
+// for a CPU, also if the crowd's queues fill up, and for a member of that crowd.
 func TestPause_OtherRoomOvertakes(t *testing.T) {
+	for name, text := range map[string]string{"round": "a", "flood": string(make([]byte, maxQueuedBytes/2))} {
+		synctest.Test(t, func(t *testing.T) {
+			l := &testLog{}
+			h := NewHub()
+			var isCrowdServed, isOtherServed bool
+			subscribeCrowd(t, h, MinCrowd, 7).Park(func() { isCrowdServed = true })
+			subscribe(t, h, state.Actor{Account: 1000}, 7, 8).Park(func() { isOtherServed = true })
+
+			h.crowds.hasSpare = true // which gets no CPU
+			h.Publish([]state.Event{l.messageSent(7, text)})
+			synctest.Wait()
+			h.Publish([]state.Event{l.messageSent(8, "b")})
+			synctest.Wait()
+			assert.True(t, isOtherServed, name)
+			assert.False(t, isCrowdServed, name)
+
+			h.crowds.run()
+			synctest.Wait()
+			assert.True(t, isCrowdServed, name)
+		})
+	}
+}
+
+// TestPause_StuckSubscriber: a subscriber that is blocked in a write changes
+// nothing for the others, also while its queue fills up and overflows.
+func TestPause_StuckSubscriber(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := &testLog{}
 		h := NewHub()
-		var isCrowdServed, isOtherServed bool
-		subscribeCrowd(t, h, MinCrowd, 7).Park(func() { isCrowdServed = true })
-		subscribe(t, h, state.Actor{Account: 1000}, 8).Park(func() { isOtherServed = true })
+		s := subscribeCrowd(t, h, MinCrowd-1, 7)
+		subscribe(t, h, state.Actor{Account: 1000}, 7).Park(func() { <-t.Context().Done() })
+		delayOf(t, s, l.messageSent(7, "starts the pause"))
 
-		h.resumedCrowds.hasSpare = true // which gets no CPU
-		h.Publish([]state.Event{l.messageSent(7, "a"), l.messageSent(8, "b")})
+		for range maxQueuedEvents + 10 {
+			assert.Equal(t, 10*time.Millisecond, delayOf(t, s, l.messageSent(7, "a")))
+		}
+		assert.Equal(t, 1, h.Slowdown())
+	})
+}
+
+// TestPause_ShrunkenRoom: a room stops pausing when its crowd has left.
+func TestPause_ShrunkenRoom(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := &testLog{}
+		h := NewHub()
+		s := subscribeCrowd(t, h, MinCrowd-1, 7)
+		leaving := subscribe(t, h, state.Actor{Account: 1000}, 7)
+		delayOf(t, s, l.messageSent(7, "starts the pause"))
 		synctest.Wait()
-		assert.True(t, isOtherServed)
-		assert.False(t, isCrowdServed)
 
-		h.resumedCrowds.run()
-		assert.True(t, isCrowdServed)
+		waiting := l.messageSent(7, "waits")
+		h.Publish([]state.Event{waiting})
+		leaving.Close()
+		start := time.Now()
+		next := l.messageSent(7, "does not wait")
+		h.Publish([]state.Event{next})
+
+		got, err := joinEvents(s.Next())
+		assert.NoError(t, err)
+		assert.Equal(t, []state.Event{waiting, next}, got)
+		assert.Equal(t, 0, time.Since(start))
 	})
 }

@@ -230,12 +230,10 @@ func (c *socketCall) runSubscription() error {
 }
 
 func (c *socketCall) sendFrame(frame proto.Message) error {
-	data, err := httpcall.Encode(frame, httpcall.WebSocket, func(frame proto.Message) (data []byte, err error) {
-		err = c.socket.mux.turns.do(context.Background(), proto.Size(frame), func() error {
-			data, err = encodeSocketResponse(0, frameField, frame, 0)
-			return err
-		})
-		return data, err
+	data, err := httpcall.Encode(frame, httpcall.WebSocket, func(frame proto.Message) ([]byte, error) {
+		// A frame has about 32 KiB at most, and so needs no turn in the codingQueue.
+		// Whole crowds would wait there, behind the frames of single streams.
+		return encodeSocketResponse(0, frameField, frame, 0)
 	})
 	if err != nil {
 		return err

@@ -17,6 +17,7 @@ type State struct {
 	Committed, Applied               uint64
 	PendingProposals                 int
 	SubscribeStreams, ConnectStreams int
+	DeliverySlowdown                 float64
 	Uploads, Downloads               int
 	UploadedBytes, DownloadedBytes   uint64
 	LeaderChanges                    int
@@ -122,6 +123,9 @@ func New(nodeID string) *Metrics {
 		func(s State) float64 { return float64(s.SubscribeStreams) })
 	add(prometheus.GaugeValue, "chat_connect_streams", "Number of open streams on which clients send messages.",
 		func(s State) float64 { return float64(s.ConnectStreams) })
+	add(prometheus.GaugeValue, "chat_delivery_slowdown",
+		"Factor by which crowded rooms pause longer, up to a second, because the node is short of CPU time; normally 1.",
+		func(s State) float64 { return s.DeliverySlowdown })
 	add(prometheus.GaugeValue, "chat_uploads", "Number of running uploads of files.",
 		func(s State) float64 { return float64(s.Uploads) })
 	add(prometheus.GaugeValue, "chat_downloads", "Number of running downloads of files.",

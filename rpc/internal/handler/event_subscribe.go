@@ -482,9 +482,10 @@ func (s *eventStream) handleWake(ctx context.Context, batches []*fanout.Batch) e
 		return cmp.Or(err, context.Cause(ctx))
 	}
 
-	// Resetting the timer after each frame would be slow, so the timer is set
-	// again only after it has fired.
-	if !now.Before(s.timerEnd) {
+	// The timer moves when half of its time has passed. Moving it after each frame
+	// would be slow. If it fired instead, it would take the events that wait in a
+	// crowded room, in a frame that no other stream shares.
+	if s.timerEnd.Sub(now) < heartbeatInterval/2 {
 		s.timerEnd = s.nextWake(now)
 		s.timer.Reset(time.Until(s.timerEnd))
 	}

@@ -237,6 +237,7 @@ func (r *Reporter) Gauges() metrics.State {
 		Applied:           s.Applied,
 		PendingProposals:  o.Machine.Replica.Pending(),
 		Backups:           o.Machine.Replica.Backups(),
+		DeliverySlowdown:  o.Machine.Events.Slowdown(),
 		LeaderChanges:     r.monitor.LeaderChanges(),
 		FreeDisk:          r.monitor.FreeDisk(),
 		CertificateExpiry: r.monitor.CertificateExpiry(),
