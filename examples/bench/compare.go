@@ -32,7 +32,7 @@ type comparison struct {
 	profiles []harness.Profile // with the values of the flags
 
 	// These are the values of the flags.
-	before, texts, s3, save, document, dir, cpuProfiles string
+	before, texts, s3, wukongim, save, document, dir, cpuProfiles string
 
 	out      io.Writer
 	progress progress
@@ -97,9 +97,8 @@ func (c *comparison) buildColumns(ctx context.Context, p harness.Profile) (colum
 	root := strings.TrimSpace(string(out))
 
 	for _, s := range p.Systems {
-		if missing := findMissingPackages(s); missing != "" {
-			const hint = "%s: %s is omitted. To measure it on Debian, run: apt-get install %s\n"
-			if err := c.print(fmt.Sprintf(hint, p.Name, s.Title, missing)); err != nil {
+		if hint := c.explainOmission(s); hint != "" {
+			if err := c.print(fmt.Sprintf("%s: %s is omitted. %s\n", p.Name, s.Title, hint)); err != nil {
 				return nil, err
 			}
 			continue
@@ -123,6 +122,19 @@ func (c *comparison) buildColumns(ctx context.Context, p harness.Profile) (colum
 	before.Title = beforeTitle
 	before.binary, err = c.buildEarlierDriver(ctx, root)
 	return slices.Insert(columns, 1, before), err
+}
+
+// explainOmission says what a system needs before it can be measured, or returns
+// the empty string.
+func (c *comparison) explainOmission(s harness.System) string {
+	switch missing := findMissingPackages(s); {
+	case missing != "":
+		return "To measure it on Debian, run: apt-get install " + missing
+	case s.Driver == harness.WuKongIM && c.wukongim == "":
+		return "To measure it, pass the path of its program to -wukongim."
+	default:
+		return ""
+	}
 }
 
 // findMissingPackages returns the packages that a system lacks, with spaces.
@@ -206,14 +218,15 @@ func (c *comparison) measureProfile(ctx context.Context, p harness.Profile, colu
 				begun++
 				c.progress.beginStep("%s, %d of %d: %s, n = %d", p.Name, begun, jobs, col.Title, n)
 				job := harness.Job{
-					Profile: p.Name,
-					System:  col.System,
-					N:       n,
-					Warm:    p.Warm,
-					For:     p.For,
-					Sync:    p.Sync,
-					Texts:   c.texts,
-					S3:      c.s3,
+					Profile:  p.Name,
+					System:   col.System,
+					N:        n,
+					Warm:     p.Warm,
+					For:      p.For,
+					Sync:     p.Sync,
+					Texts:    c.texts,
+					S3:       c.s3,
+					WuKongIM: c.wukongim,
 				}
 				if err := c.runJob(ctx, job, col.binary, repetition); err != nil {
 					errs = errors.Join(errs, fmt.Errorf("%s: %w", c.progress.step, err))

@@ -1,7 +1,8 @@
 //go:build unix
 
 // Command bench measures chat beside NATS JetStream, PostgreSQL, etcd,
-// centrifuge and ejabberd, and prints a Markdown table for each profile.
+// centrifuge, ejabberd and WuKongIM, and prints a Markdown table for each
+// profile.
 //
 //	go -C examples/bench run . -h
 //	go -C examples/bench run . send
@@ -21,7 +22,9 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"os/exec"
 	"os/signal"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -74,6 +77,13 @@ func parseArgs(args []string, helpOut io.Writer) (*comparison, error) {
 	skip := set.String("skip", "", "`profiles` that all leaves out, with commas")
 	set.StringVar(&c.texts, "texts", "", "`file` with one real message in each line")
 	set.StringVar(&c.s3, "s3", "", "`URL` of a bucket for the profiles files and backup; their objects stay there")
+	set.Func("wukongim", "`program` of WuKongIM 2.2 for the profile cluster", func(name string) error {
+		path, err := exec.LookPath(name)
+		if err == nil {
+			c.wukongim, err = filepath.Abs(path)
+		}
+		return err
+	})
 	set.StringVar(&c.save, "save", "", "`directory` whose results.csv and charts get the results")
 	set.StringVar(&c.document, "document", "", "`pattern` of Markdown files for -save (default: "+documentName+" there)")
 	set.StringVar(&c.before, "before", "", "`checkout` of an earlier version, which gets a column of its own")

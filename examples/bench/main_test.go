@@ -115,13 +115,14 @@ func TestParseArgs_Flags(t *testing.T) {
 // TestParseArgs_Errors expects that the error says which values are valid.
 func TestParseArgs_Errors(t *testing.T) {
 	for args, want := range map[string]string{
-		"none":              `unknown profile "none": want mix, paced`,
-		"all":               "needs -texts",
-		"send -n 0":         "must be positive numbers",
-		"send -n 1,x":       "must be positive numbers",
-		"send -for -1s":     "must be positive",
-		"send -nodes 3":     "see -h",
-		"import -only nats": "no such driver",
+		"none":                     `unknown profile "none": want mix, paced`,
+		"all":                      "needs -texts",
+		"send -n 0":                "must be positive numbers",
+		"send -n 1,x":              "must be positive numbers",
+		"send -for -1s":            "must be positive",
+		"send -nodes 3":            "see -h",
+		"import -only nats":        "no such driver",
+		"cluster -wukongim ./none": "no such file",
 	} {
 		if _, err := parseArgs(strings.Fields(args), io.Discard); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %q", args, err, want)
@@ -168,4 +169,14 @@ func TestComparison_MissingPackage(t *testing.T) {
 
 	assert.NoError(t, c.run(t.Context()))
 	assert.Contains(t, out.String(), "peer is omitted. To measure it on Debian, run: apt-get install absent\n")
+}
+
+func TestComparison_MissingProgram(t *testing.T) {
+	c, err := parseArgs([]string{"cluster", "-only", "wukongim"}, io.Discard)
+	assert.NoError(t, err)
+	var out strings.Builder
+	c.out = &out
+
+	assert.NoError(t, c.run(t.Context()))
+	assert.Contains(t, out.String(), "WuKongIM is omitted. To measure it, pass the path of its program to -wukongim.\n")
 }

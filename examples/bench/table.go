@@ -46,6 +46,9 @@ func formatSystems(all results, profile string, systems []string) string {
 			for _, system := range systems {
 				cells = append(cells, chart.FormatNumber(all.median(series{profile, n, system, figure})))
 			}
+			if strings.Join(cells[2:], "") == "" { // the figure is newer than the last run of this size
+				continue
+			}
 			for _, other := range systems[1:] {
 				ratios := all.ratios(series{profile, n, systems[0], figure}, series{profile, n, other, figure})
 				cells = append(cells, chart.FormatNumber(median(ratios)))

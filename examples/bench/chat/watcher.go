@@ -4,6 +4,7 @@ package main
 
 import (
 	"context"
+	"fmt"
 
 	"google.golang.org/protobuf/proto"
 
@@ -25,9 +26,15 @@ func (g *gateway) Watch(ctx context.Context, w *harness.Watcher) (harness.SendFu
 	})
 	p.isLarge = w.Members > maxSmallRoom
 
+	var lastSeq uint64
 	err := b.connect(ctx, g, w.User, func(frame []byte) {
 		w.AddFrame()
 		forEachMessage(frame, func(m message) {
+			if lastSeq != 0 && m.seq != lastSeq+1 {
+				w.Fail(fmt.Errorf("message %d has followed message %d", m.seq, lastSeq))
+			}
+			lastSeq = m.seq
+
 			w.AddMessages(m.text)
 			if !g.System.OnlyListens {
 				p.show(m)
@@ -41,6 +48,7 @@ func (g *gateway) Watch(ctx context.Context, w *harness.Watcher) (harness.SendFu
 
 	send := func(text string) error {
 		_, err := b.call(chatpb.MessageService_Send_FullMethodName, newSend(w.Room, text))
+		w.AddReceipt(text) // an error fails the job
 		return err
 	}
 	if w.IsArriving {

@@ -163,12 +163,27 @@ func (a *audience) addFailedCalls(c *Cluster) {
 func (a *audience) listLatencies(period activity) (latencies []time.Duration) {
 	for _, w := range a.watchers {
 		w.mu.Lock()
-		for _, d := range w.deliveries {
-			if d.stamp >= period.start.UnixNano() && d.stamp < period.end.UnixNano() {
-				latencies = append(latencies, d.latency)
-			}
-		}
+		latencies = period.appendLatencies(latencies, w.deliveries)
 		w.mu.Unlock()
+	}
+	return latencies
+}
+
+// listReceipts is like listLatencies for the receipts of these messages.
+func (a *audience) listReceipts(period activity) (latencies []time.Duration) {
+	for _, w := range a.watchers {
+		w.mu.Lock()
+		latencies = period.appendLatencies(latencies, w.receipts)
+		w.mu.Unlock()
+	}
+	return latencies
+}
+
+func (period activity) appendLatencies(latencies []time.Duration, all []delivery) []time.Duration {
+	for _, d := range all {
+		if d.stamp >= period.start.UnixNano() && d.stamp < period.end.UnixNano() {
+			latencies = append(latencies, d.latency)
+		}
 	}
 	return latencies
 }

@@ -49,6 +49,10 @@ type Job struct {
 	// empty, they use a directory.
 	S3 string
 
+	// WuKongIM is the absolute path of the program of that server, if the
+	// system needs it.
+	WuKongIM string
+
 	// Dir is an empty directory for the data of the nodes.
 	Dir string
 
@@ -126,8 +130,8 @@ type Driver struct {
 	// flight. Each system fills its store fastest with another number.
 	FillConcurrency int
 
-	// HasChildren is true if the nodes use [StartChild]. Their costs are then
-	// unknown, and not reported.
+	// HasChildren is true if the nodes use [StartChild], and do not describe the
+	// usage of these children. Their costs are then not reported.
 	HasChildren bool
 
 	// DiskParts divides the disk space of a node.

@@ -142,8 +142,10 @@ func (c *Cluster) AddCost(operation string, g Growth, count int) {
 	}
 	n := float64(max(count, 1))
 	c.AddFigure(operation+", CPU µs", float64(g.nodes.Microseconds())/n)
-	c.AddFigure(operation+", allocations", float64(g.allocations)/n)
-	c.AddFigure(operation+", reads and writes", float64(g.readsAndWrites)/n)
+	if g.allocations > 0 { // otherwise the driver knows only the CPU time
+		c.AddFigure(operation+", allocations", float64(g.allocations)/n)
+		c.AddFigure(operation+", reads and writes", float64(g.readsAndWrites)/n)
+	}
 }
 
 // AddPercentiles reports the median and the 99th percentile of durations.

@@ -26,7 +26,7 @@ type Messenger interface {
 type SendFunc func(text string) error
 
 const (
-	// livelyRate is the number of messages per second in the lively room, and
+	// livelyRate is the number of messages per second in each lively room, and
 	// also in all other rooms together.
 	livelyRate = 20
 
@@ -63,7 +63,7 @@ func withMessenger(run func(messengerRun, context.Context) error) func(context.C
 
 // measureLively is the profile lively.
 func (r messengerRun) measureLively(ctx context.Context) error {
-	crowd, err := r.openRooms(ctx, Users(0, r.N), r.N, r.N)
+	crowd, err := r.openRooms(ctx, Users(0, r.N), max(r.N/r.livelyRooms(), 1), r.N)
 	if err != nil {
 		return err
 	}
@@ -72,12 +72,21 @@ func (r messengerRun) measureLively(ctx context.Context) error {
 		return err
 	}
 
+	if r.System.Nodes > 1 {
+		r.AddFigure("elections", float64(total.Elections))
+	}
+	if receipts := crowd.listReceipts(total); len(receipts) > 0 {
+		r.AddPercentiles("send", receipts)
+	}
+
 	watcherSeconds := float64(r.N) * total.Elapsed.Seconds()
 	r.AddFigure("frames of a watcher, per second", float64(total.frames)/watcherSeconds)
 	r.AddFigure("calls of a watcher, per second", float64(total.calls)/watcherSeconds)
 	r.AddCost("delivery", total.Growth, total.deliveries)
 	return nil
 }
+
+func (r messengerRun) livelyRooms() int { return max(r.System.Rooms, 1) }
 
 // measureArrival is the profile arrival.
 func (r messengerRun) measureArrival(ctx context.Context) error {
@@ -130,7 +139,7 @@ func (r messengerRun) measureCrowd(
 		return activity{}, err
 	}
 
-	stopCrowd := crowd.startSending(ctx, senders, livelyRate)
+	stopCrowd := crowd.startSending(ctx, senders, livelyRate*r.livelyRooms())
 	stopOthers := others.startSending(ctx, count, livelyRate)
 	total, err := crowd.measure(ctx, r.Cluster, work)
 	stopCrowd()
@@ -139,7 +148,7 @@ func (r messengerRun) measureCrowd(
 		return total, err
 	}
 
-	// A last message shows that the last watcher is subscribed, too.
+	// A last message shows that the last watcher to arrive is subscribed, too.
 	if err := crowd.send(ctx, senders); err != nil {
 		return total, err
 	}

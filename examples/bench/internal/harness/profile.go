@@ -58,6 +58,10 @@ type System struct {
 	// those of the other systems. Otherwise they make the calls of a real page.
 	OnlyListens bool
 
+	// Rooms divides the members of the profile lively into several rooms. Zero
+	// means one room.
+	Rooms int
+
 	// Packages are the packages of Debian that the system needs, each with a
 	// pattern that matches one of its files. Without them, it is omitted.
 	Packages map[string]string
@@ -79,6 +83,7 @@ var (
 var (
 	listeners = System{Title: "chat", Driver: "chat", Protocol: WebSocket, Nodes: 1, Authorizer: true, OnlyListens: true}
 	pages     = host("pages", WebSocket, 1)
+	tenRooms  = System{Title: "10 rooms", Driver: "chat", Protocol: WebSocket, Nodes: 1, Authorizer: true, Rooms: 10}
 	bare      = System{Title: "bare", Driver: "bare", Nodes: 1}
 	ejabberd  = System{Title: "ejabberd", Driver: "ejabberd", Nodes: 1, Packages: map[string]string{
 		"ejabberd":        "/usr/share/ejabberd/sql/pg.sql",
@@ -86,6 +91,9 @@ var (
 		"postgresql":      "/usr/lib/postgresql/*/bin/initdb",
 	}}
 )
+
+// WuKongIM is the driver that needs [Job.WuKongIM].
+const WuKongIM = "wukongim"
 
 // Notify is the protocol of PostgreSQL in which each INSERT notifies listeners.
 const Notify = "NOTIFY"
@@ -204,11 +212,27 @@ var Profiles = []Profile{
 		run:         withMessenger(messengerRun.measureSmallRooms),
 	},
 	{
+		Name: "cluster",
+		Help: `The load of rooms, but the members of each room are spread over three
+			nodes. WuKongIM needs the flag -wukongim.`,
+		Systems: []System{
+			{Title: "chat", Driver: "chat", Protocol: WebSocket, Nodes: 3, Authorizer: true, OnlyListens: true},
+			{Title: "WuKongIM", Driver: WuKongIM, Nodes: 3},
+		},
+		Sync:        cloudSync,
+		N:           []int{1000},
+		Warm:        2 * time.Second,
+		For:         5 * time.Second,
+		Repetitions: 3,
+		run:         withMessenger(messengerRun.measureSmallRooms),
+	},
+	{
 		Name: "lively",
 		Help: `n members watch one room on one node, each over a WebSocket with TLS.
 			Random members send 20 messages a second, and so do 100 users in
-			rooms of two. In the column pages, watchers make the calls of a real page.`,
-		Systems:     []System{listeners, pages, centrifuge, bare},
+			rooms of two. In the column pages, watchers make the calls of a real page.
+			The next columns spread these pages over ten such rooms, or three nodes.`,
+		Systems:     []System{listeners, pages, tenRooms, host("3 nodes", WebSocket, 3), centrifuge, bare},
 		N:           []int{5000, 15_000},
 		Warm:        2 * time.Second,
 		For:         5 * time.Second,

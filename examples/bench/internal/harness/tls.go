@@ -9,6 +9,8 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
+	"encoding/pem"
+	"os"
 	"time"
 )
 
@@ -31,3 +33,21 @@ func ServerTLS() (*tls.Config, error) {
 // ClientTLS returns a configuration that accepts any certificate. The servers
 // are on loopback, and the check would only take CPU time from them.
 func ClientTLS() *tls.Config { return &tls.Config{InsecureSkipVerify: true} }
+
+// WriteCertificate writes a certificate and its key to one PEM file, for a server
+// that is a program of its own.
+func WriteCertificate(name string) error {
+	serverTLS, err := ServerTLS()
+	if err != nil {
+		return err
+	}
+	certificate := serverTLS.Certificates[0]
+	key, err := x509.MarshalPKCS8PrivateKey(certificate.PrivateKey)
+	if err != nil {
+		return err
+	}
+
+	data := pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key})
+	data = append(data, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: certificate.Certificate[0]})...)
+	return os.WriteFile(name, data, 0o600)
+}

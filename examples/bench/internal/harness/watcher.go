@@ -32,6 +32,7 @@ type Watcher struct {
 	mu          sync.Mutex // guards the fields below
 	opened      int64      // the user must receive each message from this stamp on
 	deliveries  []delivery
+	receipts    []delivery
 	frames      int
 	calls       int
 	failedCalls int
@@ -104,6 +105,16 @@ func (w *Watcher) AddMessages(data []byte) {
 	}
 }
 
+// AddReceipt records that the server has acknowledged the user's message with
+// this text. Only the drivers of systems with receipts call it.
+func (w *Watcher) AddReceipt(text string) {
+	if sent, ok := stampOf(text); ok {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		w.receipts = append(w.receipts, delivery{sent.UnixNano(), time.Since(sent)})
+	}
+}
+
 // Fail reports a failed send or the end of the connection, unless err is nil.
 // The job then fails after its measurement.
 func (w *Watcher) Fail(err error) {
@@ -127,8 +138,8 @@ func (w *Watcher) open(ctx context.Context, m Messenger) error {
 	return nil
 }
 
-// sendLine returns when the user has received their own message, which is the
-// only receipt that all systems have.
+// sendLine returns when the user has received their own message, because some
+// systems have no other receipt.
 func (w *Watcher) sendLine(ctx context.Context, stamp int64) error {
 	echo := make(chan struct{})
 	w.mu.Lock()

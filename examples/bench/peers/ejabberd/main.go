@@ -12,8 +12,6 @@ package main
 import (
 	"context"
 	"crypto/tls"
-	"crypto/x509"
-	"encoding/pem"
 	"errors"
 	"fmt"
 	"net"
@@ -125,7 +123,7 @@ func writeConfig(dir string, addrs harness.NodeAddrs) error {
 		return err
 	}
 	certificate := filepath.Join(dir, "certificate.pem")
-	if err := writeCertificate(certificate); err != nil {
+	if err := harness.WriteCertificate(certificate); err != nil {
 		return err
 	}
 
@@ -133,22 +131,6 @@ func writeConfig(dir string, addrs harness.NodeAddrs) error {
 	_, databasePort, _ := net.SplitHostPort(addrs.Second)
 	config := fmt.Appendf(nil, configFormat, certificate, port, databasePort)
 	return os.WriteFile(filepath.Join(dir, "config.yml"), config, 0o600)
-}
-
-func writeCertificate(name string) error {
-	serverTLS, err := harness.ServerTLS()
-	if err != nil {
-		return err
-	}
-	certificate := serverTLS.Certificates[0]
-	key, err := x509.MarshalPKCS8PrivateKey(certificate.PrivateKey)
-	if err != nil {
-		return err
-	}
-
-	data := pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key})
-	data = append(data, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: certificate.Certificate[0]})...)
-	return os.WriteFile(name, data, 0o600)
 }
 
 func dialTLS(ctx context.Context, addr string) (net.Conn, error) {
