@@ -61,6 +61,10 @@ type contact struct {
 	// runs are those of the server, and of earlier servers with its node ID.
 	runs runHistory
 
+	// isAssumed is true while the contact is only a guess of inheritContacts,
+	// because the first call of this leader has not ended.
+	isAssumed bool
+
 	// next receives the contact after the running call. It is nil if no call
 	// runs.
 	next chan contact
@@ -189,9 +193,11 @@ func (m *Membership) inheritContacts(servers []nodeinfo.Server) map[string]conta
 		case !s.Voter:
 			c.info.Draining = true
 			c.unanswered = 1
+			c.isAssumed = true
 		case s.ID == report.leader:
 			c.lastResponse = report.time
 			c.unanswered = 1
+			c.isAssumed = true
 		case isReported:
 			c.lastResponse = report.time.Add(-last.Silence)
 			c.unanswered = min(last.Unanswered, silentAfter-1)
@@ -223,6 +229,7 @@ func (m *Membership) startCall(s nodeinfo.Server, c contact) chan contact {
 	target := m.target
 	m.goroutines.Go(func() {
 		c = m.contactServer(s, c, target)
+		c.isAssumed = false
 		switch {
 		case c.info.Draining || c.isDown():
 			c.runs.recordEnd(time.Now())

@@ -368,3 +368,18 @@ func TestPromise(t *testing.T) {
 		t.Error("a member of a cluster adopted another one")
 	}
 }
+
+// TestPromise_WhileProposing: n3 is slow in forming a cluster with n4 and n5. If it
+// promised the attempt of n1, then n1 and n2 would have a quorum of a second cluster.
+func TestPromise_WhileProposing(t *testing.T) {
+	n3 := newTestCluster(3, 0).nodes[2].membership()
+	n3.isProposing.Store(true)
+	_, _, err := n3.Promise(formatAttempt(1, "n1"))
+	assert.Error(t, err)
+	_, _, err = n3.Promise(formatAttempt(1, n3.options.Self.ID))
+	assert.NoError(t, err)
+
+	n3.isProposing.Store(false)
+	_, _, err = n3.Promise(formatAttempt(2, "n1"))
+	assert.NoError(t, err)
+}

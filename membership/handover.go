@@ -97,13 +97,15 @@ func (m *Membership) askMayStop(ctx context.Context) (bool, error) {
 	return slices.Contains(info.MayStop, m.options.Self.ServerID), err
 }
 
-// isHandingOver reports whether a voter waits for this leader to let it stop.
+// isHandingOver reports whether a voter waits for this leader to let it stop. The
+// previous leader may do so before this leader has its first response.
 func (m *Membership) isHandingOver(servers []nodeinfo.Server) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return slices.ContainsFunc(servers, func(s nodeinfo.Server) bool {
 		c := m.contacts[s.ServerID]
-		return s.Voter && c.info.Draining && !c.isDown() && !slices.Contains(m.mayStop, s.ServerID)
+		isWaiting := c.info.Draining && !c.isDown() && !slices.Contains(m.mayStop, s.ServerID)
+		return s.Voter && (isWaiting || c.isAssumed)
 	})
 }
 
@@ -115,6 +117,9 @@ func findMayStop(servers []serverState, maxVoters int) (ids []string) {
 	markAway(servers, maxVoters)
 	isAnyAway := slices.ContainsFunc(servers, func(s serverState) bool { return s.Voter && s.isAway })
 
+	// A server of which the leader knows nothing yet may be able to take the vote.
+	isAnyAssumed := slices.ContainsFunc(servers, func(s serverState) bool { return s.IsAssumed })
+
 	// In a rolling restart, the server that could take the vote has just started,
 	// and the leader's last call to it may have failed. It gets returnWait.
 	isAnyDown := slices.ContainsFunc(servers, func(s serverState) bool { return s.mayVote() && !s.Answers })
@@ -122,7 +127,7 @@ func findMayStop(servers []serverState, maxVoters int) (ids []string) {
 	for _, s := range servers {
 		switch {
 		case !s.Draining:
-		case s.Voter && isAnyAway:
+		case s.Voter && (isAnyAway || isAnyAssumed):
 		case s.Voter && isAnyDown && s.DrainingFor < returnWait:
 		default:
 			ids = append(ids, s.ServerID)

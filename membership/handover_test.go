@@ -144,6 +144,57 @@ func TestReconcileServers_SlowStandby(t *testing.T) {
 	})
 }
 
+// slowRaft is a leadingRaft whose linearizable reads take long.
+type slowRaft struct{ leadingRaft }
+
+func (*slowRaft) Linearizable(context.Context) error {
+	time.Sleep(returnWait)
+	return nil
+}
+
+// TestReconcileServers_SlowFirstRound: the first round of a new leader misses the
+// response of the standby, and lasts longer than returnWait. The draining voter
+// must still wait for that standby.
+func TestReconcileServers_SlowFirstRound(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := newServerOfFour("a", func(_ context.Context, id string) (nodeinfo.Info, error) {
+			if id == "d" {
+				time.Sleep(2 * retryWait)
+			}
+			return nodeinfo.Info{ID: id, ServerID: id, Applied: 100, Draining: id == "b"}, nil
+		})
+		defer m.goroutines.Wait()
+		leader := &slowRaft{}
+		m.options.Raft = leader
+
+		m.reconcileServers(fourServers, 1)
+		assert.NotSliceContains(t, m.mayStop, "b")
+		m.reconcileServers(fourServers, 1)
+		assert.Equal(t, "d", leader.promoted)
+	})
+}
+
+// TestIsHandingOver_SlowPredecessor: the previous leader may drain, so a new leader
+// does not pause for a second while its first call to that server runs.
+func TestIsHandingOver_SlowPredecessor(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := newServerOfFour("a", func(_ context.Context, id string) (nodeinfo.Info, error) {
+			if id == "b" {
+				time.Sleep(2 * retryWait)
+			}
+			return nodeinfo.Info{ID: id, ServerID: id}, nil
+		})
+		defer m.goroutines.Wait()
+		m.recordReport("b", []nodeinfo.Contact{{ServerID: "c"}})
+
+		m.contactServers(fourServers)
+		assert.True(t, m.isHandingOver(fourServers))
+		m.goroutines.Wait()
+		m.contactServers(fourServers)
+		assert.False(t, m.isHandingOver(fourServers))
+	})
+}
+
 // TestContactServers_FastRounds: the many rounds of a handover do not make a
 // server fail sooner.
 func TestContactServers_FastRounds(t *testing.T) {

@@ -112,6 +112,7 @@ func (m *Membership) serverStates(servers []nodeinfo.Server, leaving []string) (
 		states = append(states, serverState{
 			Server:      s,
 			Answers:     c.unanswered == 0,
+			IsAssumed:   c.isAssumed,
 			Silence:     c.silence(now),
 			Leaving:     slices.Contains(leaving, s.ServerID),
 			ReadReplica: c.info.ReadReplica,

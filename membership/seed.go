@@ -184,7 +184,7 @@ func (c seedCheck) checkNode(n nodeinfo.Info, addr string) error {
 			"waiting to join it, which needs a node ID that no member has", n.ID, addr, n.ClusterID)
 	case !hasKnownID && n.Expect == last.Expect && n.ID < last.ID:
 		return fmt.Errorf("waiting until gossip sees node %q, which responds at %s", n.ID, addr)
-	case !hasKnownID && n.Proposing:
+	case !isCandidate && n.Proposing:
 		return fmt.Errorf("waiting for node %q at %s, which is forming a cluster with other nodes", n.ID, addr)
 	}
 	return nil

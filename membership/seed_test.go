@@ -67,6 +67,9 @@ func TestCheckSeeds(t *testing.T) {
 	member.Formed = true
 	joiner := newNode("n1")
 	joiner.Expect = 0
+	namesake := newNode("n3")
+	namesake.ServerID = "n3/other"
+	namesake.Proposing = true
 
 	for name, tt := range map[string]struct {
 		nodes nodes // at the addresses of the name
@@ -80,6 +83,7 @@ func TestCheckSeeds(t *testing.T) {
 		"a member":                       {nodes{n2, n3, n4, member}, `"n9" at chat:1 via 10.0.0.3 is a member`},
 		"a member that has just started": {nodes{n2, n3, n4, inCluster(newNode("n9"))}, "is a member"},
 		"a better candidate":             {nodes{n2, n3, n4, newNode("n1")}, `until gossip sees node "n1"`},
+		"a proposer with the same ID":    {nodes{n2, n3, n4, namesake}, "forming a cluster with other nodes"},
 		"three silent nodes":             {nodes{n2, n3, n4, silent, silent, silent}, "10.0.0.3 and 2 more"},
 		"a candidate that is no seed":    {nodes{n2, n3, silent}, `put the address of node "n4"`},
 		"no record":                      {nodes{}, "waiting for the seed chat:1,"},
