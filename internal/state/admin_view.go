@@ -70,7 +70,9 @@ func (v *View) managedRoomOf(account, id uint64) (r Room, isListed bool) {
 	r.Role = roleOf(rec, account, m)
 	r.Peer = v.accountName(directPeer(rec, account))
 
-	hasContent := m.GetAppearedIndex() != 0 || m.GetPostedIndex() != 0 || v.has(requestedKey(account, id))
+	// Nobody appears in a direct room, but a third user has a record only as an author.
+	hasWritten := m.GetAppearedIndex() != 0 || m.GetPostedIndex() != 0 || (m != nil && rec.Kind == DirectRoom)
+	hasContent := hasWritten || v.has(requestedKey(account, id))
 	return r, r.Role != RoleNone || hasContent
 }
 

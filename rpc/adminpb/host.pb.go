@@ -1088,10 +1088,15 @@ type ImportMessagesRequest struct {
 	// it. So a second import brings nobody back who has left or was deleted.
 	// Senders do not become members.
 	//
-	// Each request with messages lists all members. For room_key and room_name,
-	// it fails if it would add messages to a private room with a member or an
-	// invited user who is not listed. Use room_id to accept the current readers.
+	// Each request with messages or members lists all members, here or in
+	// other_members. For room_key and room_name, it fails if a private room has a
+	// member or an invited user who is not listed, and if it would add messages to
+	// that room, or members to its history. Use room_id to accept the current
+	// readers.
 	Members []string `protobuf:"bytes,6,rep,name=members,proto3" json:"members,omitempty"`
+	// The members that other requests add, if their display names do not fit into
+	// one request. They do not join through this request.
+	OtherMembers []string `protobuf:"bytes,19,rep,name=other_members,json=otherMembers,proto3" json:"other_members,omitempty"`
 	// Up to 1,000 messages. Times must not decrease within the room, or within a
 	// thread, which begins with its root message.
 	Messages []*ImportedMessage `protobuf:"bytes,7,rep,name=messages,proto3" json:"messages,omitempty"`
@@ -1218,6 +1223,13 @@ func (x *ImportMessagesRequest) GetTopic() string {
 func (x *ImportMessagesRequest) GetMembers() []string {
 	if x != nil {
 		return x.Members
+	}
+	return nil
+}
+
+func (x *ImportMessagesRequest) GetOtherMembers() []string {
+	if x != nil {
+		return x.OtherMembers
 	}
 	return nil
 }
@@ -2641,7 +2653,7 @@ const file_raftchat_admin_v1_host_proto_rawDesc = "" +
 	"\n" +
 	"attachment\x18\x01 \x01(\v2\x17.raftchat.v1.AttachmentR\n" +
 	"attachment\x12\x12\n" +
-	"\x04data\x18\x02 \x01(\fR\x04data\"\xe9\a\n" +
+	"\x04data\x18\x02 \x01(\fR\x04data\"\x8e\b\n" +
 	"\x15ImportMessagesRequest\x12\x17\n" +
 	"\aroom_id\x18\x01 \x01(\tR\x06roomId\x12\x19\n" +
 	"\broom_key\x18\n" +
@@ -2652,7 +2664,8 @@ const file_raftchat_admin_v1_host_proto_rawDesc = "" +
 	"\fdirect_users\x18\x03 \x03(\tR\vdirectUsers\x12!\n" +
 	"\fdisplay_name\x18\x04 \x01(\tR\vdisplayName\x12\x14\n" +
 	"\x05topic\x18\x05 \x01(\tR\x05topic\x12\x18\n" +
-	"\amembers\x18\x06 \x03(\tR\amembers\x12>\n" +
+	"\amembers\x18\x06 \x03(\tR\amembers\x12#\n" +
+	"\rother_members\x18\x13 \x03(\tR\fotherMembers\x12>\n" +
 	"\bmessages\x18\a \x03(\v2\".raftchat.admin.v1.ImportedMessageR\bmessages\x12_\n" +
 	"\rdisplay_names\x18\b \x03(\v2:.raftchat.admin.v1.ImportMessagesRequest.DisplayNamesEntryR\fdisplayNames\x12#\n" +
 	"\rvalidate_only\x18\t \x01(\bR\fvalidateOnly\x12'\n" +

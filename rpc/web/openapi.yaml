@@ -3931,9 +3931,18 @@ definitions:
           it. So a second import brings nobody back who has left or was deleted.
           Senders do not become members.
 
-          Each request with messages lists all members. For room_key and room_name,
-          it fails if it would add messages to a private room with a member or an
-          invited user who is not listed. Use room_id to accept the current readers.
+          Each request with messages or members lists all members, here or in
+          other_members. For room_key and room_name, it fails if a private room has a
+          member or an invited user who is not listed, and if it would add messages to
+          that room, or members to its history. Use room_id to accept the current
+          readers.
+      otherMembers:
+        type: array
+        items:
+          type: string
+        description: |-
+          The members that other requests add, if their display names do not fit into
+          one request. They do not join through this request.
       messages:
         type: array
         items:

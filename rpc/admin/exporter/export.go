@@ -63,7 +63,8 @@ type Summary struct {
 	// SharedRooms has the IDs of the rooms that the export of a part lacks,
 	// although its users are members or have written there. Erasing these users
 	// would remove their messages from these rooms. Outsiders has some of the
-	// other users, with whom they share these rooms.
+	// other users, with whom they share these rooms. A room also counts as shared
+	// if its key lacks KeyPrefix, and none of the users is a member.
 	SharedRooms []string `json:"shared_rooms"`
 	Outsiders   []string `json:"outsiders"`
 

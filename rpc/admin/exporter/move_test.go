@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/alecthomas/assert/v2"
+	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"example.com/chat"
 	"example.com/chat/internal/dev/heavy"
@@ -308,6 +309,30 @@ func TestMove_RoomIsLeft(t *testing.T) {
 		summary := must.Get(importer.Import(ctx, m.to, file, importer.Options{DryRun: true}))
 		assert.Equal(t, [2]int{1, 0}, [2]int{summary.Errors, summary.Existing})
 		assert.Contains(t, summary.Notes[0].Text, "delete the room")
+	})
+}
+
+// TestMove_OthersRooms: a user of the tenant has a message in rooms that are not
+// the tenant's. The export names them, and has none of their content.
+func TestMove_OthersRooms(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx := t.Context()
+		s := newShop(t, newCluster(t, 1))
+		closed := must.Get(s.app.EnsureRoom(ctx, admin.Room{Key: "globex:order", Members: []string{"ann"}}))
+		s.post("ann", client.ToRoom(closed.ID), "text-1")
+		must.Get(s.app.Post(ctx, client.ToRoom(closed.ID), client.Draft{Text: "a card of globex"}))
+		must.Do(s.app.RemoveMembers(ctx, closed.ID, "ann"))
+
+		direct := must.Get(s.app.ImportMessages(ctx, &adminpb.ImportMessagesRequest{
+			DirectUsers:    []string{"gil", "gina"},
+			ConfirmedUsers: []string{"ann"},
+			Messages:       []*adminpb.ImportedMessage{{Id: "1", Sender: "ann", Text: "text-2", CreateTime: timestamppb.Now()}},
+		}))
+
+		name := filepath.Join(t.TempDir(), "chat.jsonl")
+		summary := must.Get(exporter.Export(ctx, s.app, name, exporter.Options{KeyPrefix: "acme:", Users: []string{"ann"}}))
+		assert.Equal(t, []string{closed.ID, direct.RoomId}, summary.SharedRooms)
+		assert.NotContains(t, string(must.Get(os.ReadFile(name))), "a card of globex")
 	})
 }
 

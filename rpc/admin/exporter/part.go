@@ -24,9 +24,10 @@ type part struct {
 	isListed map[string]bool // the users of Options.Users, by their canonical names
 	isActive map[string]bool // has the results of isActivePerson
 
-	isExported map[string]bool // the personal rooms, by ID
-	otherRooms []string        // the IDs of the rooms that are neither personal nor have the prefix
-	hasMember  map[string]bool // for each of otherRooms, whether a listed user is a member
+	isExported  map[string]bool // the personal rooms, by ID
+	otherRooms  []string        // the IDs of the rooms that are neither personal nor have the prefix
+	hasMember   map[string]bool // for each of otherRooms, whether a listed user is a member
+	hasOtherKey map[string]bool // for each of otherRooms, whether the application gave it a key without the prefix
 }
 
 func (e *exporter) exportPart(ctx context.Context) error {
@@ -35,11 +36,12 @@ func (e *exporter) exportPart(ctx context.Context) error {
 	}
 
 	p := &part{
-		exporter:   e,
-		isListed:   maps.Clone(e.users),
-		isActive:   map[string]bool{},
-		isExported: map[string]bool{},
-		hasMember:  map[string]bool{},
+		exporter:    e,
+		isListed:    maps.Clone(e.users),
+		isActive:    map[string]bool{},
+		isExported:  map[string]bool{},
+		hasMember:   map[string]bool{},
+		hasOtherKey: map[string]bool{},
 	}
 	for _, user := range e.Users {
 		if user == "" { // it would list the rooms of everybody
@@ -80,6 +82,7 @@ func (p *part) selectPersonal(r *chatpb.Room) bool {
 		p.otherRooms = append(p.otherRooms, r.Id)
 	}
 	p.hasMember[r.Id] = hasMember || isMember(r)
+	p.hasOtherKey[r.Id] = p.KeyPrefix != "" && r.Key != "" && !strings.HasPrefix(r.Key, migration.SlackKeyPrefix)
 	return false
 }
 
@@ -92,12 +95,15 @@ func (p *part) exportOtherRooms(ctx context.Context) error {
 			continue
 		}
 
+		// A closed order of another tenant may have only cards and answers of bots.
+		mayBeForeign := p.hasOtherKey[id] && !p.hasMember[id]
+
 		isOwn, outsiders, err := p.examineRoom(ctx, id)
 		switch {
 		case err != nil:
 			return err
 		case !isOwn:
-		case len(outsiders) > 0:
+		case len(outsiders) > 0, mayBeForeign:
 			s.SharedRooms = append(s.SharedRooms, id)
 			s.Outsiders = append(s.Outsiders, outsiders...)
 		default:

@@ -516,6 +516,8 @@ func (im *importer) flush(r room) {
 		for _, user := range b.request.Members {
 			identify(user)
 		}
+	} else if len(b.request.Members) > 0 {
+		b.request.OtherMembers = im.members[b.room]
 	}
 	b.request.ConfirmedUsers = slices.Collect(maps.Keys(confirmed))
 

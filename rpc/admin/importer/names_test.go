@@ -3,6 +3,7 @@ package importer
 import (
 	"context"
 	"fmt"
+	"strings"
 	"testing"
 	"testing/synctest"
 
@@ -117,5 +118,36 @@ func TestImport_LaterMembers(t *testing.T) {
 			assert.Equal(t, "old", must.Get(m, err).Text)
 			break
 		}
+	})
+}
+
+// TestImport_OtherSourceReadsNothing: the members of another file with the same room
+// name do not get the history, however that file lists them.
+func TestImport_OtherSourceReadsNothing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cluster := chattest.Start(t, 1).Leader().Admin()
+		const message = "\n" + `{"room":"hr","sender":"ada","time":"1999-01-01T00:00:00Z","text":"salaries"}`
+		listMembers := func(names ...string) string { return `{"room":"hr","members":["` + strings.Join(names, `","`) + `"]}` }
+		var many []string
+		for i := range maxBatchMembers + 1 {
+			many = append(many, fmt.Sprint("user", i))
+		}
+		expectImport(t, cluster, listMembers("ada")+message, Options{}, "1 0")
+
+		for name, tt := range map[string]struct {
+			file    string
+			options Options
+		}{
+			"no message":   {listMembers("gina"), Options{}},
+			"public":       {listMembers("gina") + message, Options{Public: true}},
+			"many members": {listMembers(many...) + message, Options{}},
+		} {
+			_, err := importText(t, cluster, tt.file, tt.options)
+			assert.IsError(t, err, client.ErrInvalid, name)
+		}
+		room := must.Get(cluster.ListRooms(t.Context(), &adminpb.ListRoomsRequest{User: "ada"})).Rooms[0]
+		assert.Equal(t, 1, room.Members)
+
+		expectImport(t, cluster, listMembers(append(many, "ada")...), Options{}, "0 0")
 	})
 }

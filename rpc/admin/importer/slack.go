@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"example.com/chat/rpc/admin/internal/migration"
 	"example.com/chat/rpc/internal/slack"
 )
 
@@ -272,7 +273,7 @@ func (e *slackExport) describeRoom(list string, c *slackChannel, at place) recor
 		r.room.direct = [2]string{r.members[0], r.members[len(r.members)-1]}
 		r.members = nil
 	default:
-		r.room.key = "slack:" + c.ID
+		r.room.key = migration.SlackKeyPrefix + c.ID
 		r.displayName = c.Name
 	}
 

@@ -36,6 +36,11 @@ func (c *importCall) addMembers(ctx context.Context) error {
 			missing = append(missing, member)
 		}
 	}
+	for _, member := range c.request.OtherMembers {
+		if name, err := c.accountName("other_members", member); err == nil { // their own request reports it
+			delete(unlisted, name)
+		}
+	}
 	c.readersErr = c.checkReaders(room, slices.Sorted(maps.Keys(unlisted)))
 
 	for members := range slices.Chunk(missing, state.MaxNamedMembers) {
@@ -52,7 +57,8 @@ func (c *importCall) addMembers(ctx context.Context) error {
 }
 
 // findReaders returns the room of the request, and the names of its members and
-// invited users. It omits the names unless the request has messages.
+// invited users. It omits the names if the request cannot show a message to
+// anybody.
 func (c *importCall) findReaders(ctx context.Context) (room state.Room, readers map[string]bool, err error) {
 	readers = map[string]bool{}
 	add := func(m state.Member) bool {
@@ -66,7 +72,8 @@ func (c *importCall) findReaders(ctx context.Context) (room state.Room, readers 
 		var isNew bool
 		room, isNew, err = v.ImportRoom(c.command)
 		c.response.NewRoom = isNew && c.request.ValidateOnly && len(c.request.Users) == 0
-		if err != nil || len(c.request.Messages) == 0 {
+		showsHistory := len(c.request.Members) > 0 && room.LastSeq > 0
+		if err != nil || (len(c.request.Messages) == 0 && !showsHistory) {
 			return err
 		}
 		if _, err = v.Members(room.ID, 0, 0, math.MaxInt, add); err == nil {
@@ -78,12 +85,15 @@ func (c *importCall) findReaders(ctx context.Context) (room state.Room, readers 
 }
 
 // checkReaders returns an error if the room would show new messages to users
-// who could not read them at their source. An earlier import may have come from
-// another source, or a user may have lost the access there since.
+// who could not read them at their source, or its history to the members of
+// another source. An earlier import may have come from another source, or a user
+// may have lost the access there since.
 func (c *importCall) checkReaders(room state.Room, unlisted []string) error {
 	id := formatRoomID(room.ID)
 	switch {
-	case c.request.RoomId != "", c.request.Public: // the caller has chosen the readers
+	case c.request.RoomId != "": // the caller has chosen the readers
+		return nil
+	case c.request.Public && room.Kind != state.PrivateRoom:
 		return nil
 	case room.Kind == state.PublicRoom:
 		return grpcerr.Invalid("public", "is not set, but an earlier import has made the room %s public; "+

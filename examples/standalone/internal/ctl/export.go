@@ -58,8 +58,8 @@ func checkExport(s exporter.Summary) (err error) {
 	}
 	if n := len(s.SharedRooms); n > 0 {
 		err = errors.Join(err, fmt.Errorf("the export lacks %d of the rooms of these users, because they share them with "+
-			"outsiders; erasing the users would remove their messages there; add the outsiders to --user-list if they "+
-			`belong to the tenant, or see "Shared rooms" in examples/docs/howto/capacity.md`, n))
+			"outsiders, or the keys lack the prefix; erasing the users would remove their messages there; "+
+			`see "Shared rooms" in examples/docs/howto/capacity.md`, n))
 	}
 	return err
 }

@@ -162,3 +162,6 @@ func FileDir(name string) string {
 
 // FileScheme begins the URI of a stored file.
 const FileScheme = "chat-file:"
+
+// SlackKeyPrefix begins the keys that an import gives to the rooms of Slack.
+const SlackKeyPrefix = "slack:"
