@@ -107,6 +107,85 @@ func TestComposer_Text(t *testing.T) {
 	}
 }
 
+// TestComposer_TakesText: what the user types or pastes after a click elsewhere in
+// a pane goes to the field of that pane, and not to a shortcut of the page.
+func TestComposer_TakesText(t *testing.T) {
+	pages.enter(t)
+	ann, ben, room := newPair(t)
+	root := ben.send(room, "Lunch")
+	tab := ann.open(room.tag())
+	tab.run(`document.onkeydown = (e) => e.ctrlKey || e.key !== "/"`)
+
+	for _, place := range []string{".row .body", ".beginning p", "chat-composer .status"} {
+		tab.click(place, "")
+		tab.typeText("/Monday")
+		tab.hasTyped("/Monday")
+		tab.press("Control+a", "Backspace")
+	}
+
+	tab.hover(".row", "Lunch")
+	tab.click(".actions button:last-child", "")
+	tab.click(".menu button", "👍")
+	tab.sees(".reactions", "👍")
+	tab.typeText("on Monday\n")
+	ben.receives(client.ToRoom(room.ID), "on Monday")
+	assert.Equal(t, 1, len(ben.receives(client.ToRoom(room.ID), "Lunch").Reactions))
+
+	tab.click(".row .body", "Lunch")
+	tab.run(`getSelection().selectAllChildren(%s)`, tab.find(".row .body", "Lunch"))
+	tab.press("Control+c", "Control+v")
+	tab.waitFor(`$(%q).value.trim() === "Lunch"`, composerField)
+
+	tab.hover(".row", "Lunch")
+	tab.click(".actions button", "Reply in thread")
+	tab.click(".thread .row .body", "Lunch")
+	tab.typeText("Pizza\n")
+	ben.receives(client.ToThread(room.ID, root), "Pizza")
+}
+
+// TestComposer_LeavesKeys: the field takes no key for which the application, a
+// button, a menu, a dialog or an input method has a use.
+func TestComposer_LeavesKeys(t *testing.T) {
+	pages.enter(t)
+	s := sharedSite(t)
+	ann := s.newUser("ann")
+	room := s.newKeyRoom("Order 1", ann, s.newUser("sam"))
+	room.post(client.Draft{Type: "offer", Text: "An offer"})
+	ann.send(room, "Lunch")
+
+	html := fmt.Sprintf(`<chat-room room=%q><input id="own" slot="composer"></chat-room><button id="outside">x</button>`, room.ID)
+	tab := ann.open(html, pageOptions{script: `ui.registerCard("offer", () =>
+	  Object.assign(document.createElement("button"), { id: "card", textContent: "Accept" }))`})
+	staysAt := func(selector, text string, press func()) {
+		t.Helper()
+		tab.focus(selector, text)
+		press()
+		tab.expect(`$focused() === `+tab.find(selector, text), "true")
+	}
+
+	for _, selector := range []string{"#own", "#card", "#outside"} {
+		staysAt(selector, "", func() { tab.typeText("a") })
+	}
+	tab.expect(`$("#own").value`, "a")
+	staysAt(".row", "Lunch", func() { tab.press("Control+c", "Alt+d", "Space") })
+	staysAt(".row", "Lunch", func() {
+		call(tab, input.DispatchKeyEvent, input.DispatchKeyEventParams{Type: "rawKeyDown", Key: "a", WindowsVirtualKeyCode: 229})
+	})
+
+	for _, key := range []string{"Space", "Enter"} {
+		tab.focus(".row", "Lunch")
+		tab.focus(".row:focus-within .actions button:last-child", "")
+		tab.press(key)
+		staysAt(".menu button", "Copy text", func() { tab.typeText("z") })
+		tab.press("Escape")
+		tab.misses(".menu", "")
+	}
+
+	tab.choose(".row:focus-within .actions button:last-child", "Delete for everyone")
+	staysAt("dialog button", "Cancel", func() { tab.typeText("a") })
+	tab.hasTyped("")
+}
+
 // TestComposer_Edit: an edit keeps the files of its message, and replaces
 // neither a draft nor an edit from elsewhere without a notice.
 func TestComposer_Edit(t *testing.T) {

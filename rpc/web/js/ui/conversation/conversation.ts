@@ -7,7 +7,7 @@ import { hasAttention } from "../core/attention.ts";
 import { Back, type Level } from "../widgets/back.ts";
 import { storesFiles } from "../composer/composer.ts";
 import { ChatElement, define, isTouch, type Place } from "../core/element.ts";
-import { isComposing } from "../core/input.ts";
+import { isComposing, passToField } from "../core/input.ts";
 import { headerStyles, renderBack, renderRoomHeader, renderThreadHeader } from "./header.ts";
 import { icon } from "../core/icons.ts";
 import { t } from "../core/locale.ts";
@@ -45,6 +45,7 @@ const styles = css`
     flex: 1;
     min-width: 0;
     background: var(--paper);
+    outline: none;
   }
   chat-conversation > :is(.thread, chat-panel) {
     flex: none;
@@ -279,10 +280,15 @@ export class Conversation extends ChatElement {
     const isLost = session.mirror.state === "lost" && key === (this.#threadKey || key);
     const drag = (e: DragEvent) => handleDrag(e, key);
     const sent = (e: Event) => (e.currentTarget as Element).querySelector<Timeline>("chat-timeline")!.showNewest(true);
+    const keydown = (e: KeyboardEvent) => {
+      if (isThread) this.#closeThread(e);
+      passToField(e, (e.currentTarget as Element).querySelector("chat-composer textarea:enabled"));
+    };
 
+    // With the tabindex, a click anywhere in the pane leaves the focus in it.
     return html`<section class="pane ${kind}" part=${kind} aria-label=${isThread ? t("thread") : title(room)}
       @dragenter=${drag} @dragover=${drag} @dragleave=${drag} @drop=${drag} @sent=${sent}
-      @keydown=${isThread ? this.#closeThread : nothing}>
+      tabindex="-1" @keydown=${keydown}>
       ${isThread ? renderThreadHeader(r, room) : renderRoomHeader(room, this.back)}
       <p class="connection" part="connection" role="status"
         >${isLost ? html`<span>${t("reconnectingNotice")}</span>` : nothing}</p>

@@ -29,6 +29,40 @@ const roots = new WeakSet<Node>();
 const isTyped = (e: KeyboardEvent, from: Element) =>
   !e.ctrlKey && !e.metaKey && e.key !== "Escape" && from.matches("input, textarea");
 
+/**
+ * passToField moves the focus to a field when the user types or pastes near it,
+ * for example after a click on a message. The browser then puts the text into
+ * the field. The focused element keeps the keys for which it has a use.
+ */
+export function passToField(e: KeyboardEvent, field: HTMLElement | null) {
+  if (!field || e.defaultPrevented || isComposing(e) || !entersText(e)) return;
+
+  const from = e.target as Element;
+  const isOfApplication = from.getRootNode() !== field.getRootNode(); // such as a card
+  if (isOfApplication || from.closest(usesKeys)) return;
+
+  field.focus({ preventScroll: true });
+  e.stopPropagation(); // the key is no shortcut of the page
+}
+
+const usesKeys = "input, textarea, select, audio, video, dialog, [popover], .recorder";
+
+/** entersText excludes the space, which presses a button or scrolls. */
+function entersText(e: KeyboardEvent): boolean {
+  const isCharacter = /^(\S|Dead)$/u.test(e.key);
+  // With Alt, keyboards type characters such as @, but letters are shortcuts.
+  if (e.altKey) return isCharacter && !e.metaKey && /\W/.test(e.key);
+  if (e.ctrlKey || e.metaKey) return isLetter(e, "v");
+  return isCharacter || (e.shiftKey && e.key === "Insert");
+}
+
+/**
+ * isLetter reports whether a key is a lower-case letter of a shortcut. A keyboard
+ * for another script has no such letter, but it has the key.
+ */
+export const isLetter = (e: KeyboardEvent, letter: string) =>
+  e.key > "~" ? e.code === `Key${letter.toUpperCase()}` : e.key.toLowerCase() === letter;
+
 /** hasNextStop reports whether Tab leads to another part of the element. */
 function hasNextStop(from: Element, isBackward: boolean): boolean {
   if (from.closest(":modal")) return true;

@@ -11,7 +11,7 @@ import { announce } from "../message/announcer.ts";
 import { roomOf, type Conversation } from "../conversation/conversation.ts";
 import { onDemand } from "../widgets/dialog.ts";
 import { define, type Place } from "../core/element.ts";
-import { isComposing } from "../core/input.ts";
+import { isComposing, isLetter } from "../core/input.ts";
 import { icon } from "../core/icons.ts";
 import { retry } from "../core/lazy.ts";
 import { t } from "../core/locale.ts";
@@ -188,10 +188,7 @@ export class ChatApp extends ConversationElement {
    */
   #handleKey = async (e: KeyboardEvent) => {
     const hasOnlyCtrl = (e.ctrlKey || e.metaKey) && !e.altKey && !e.shiftKey;
-    if (isComposing(e) || e.defaultPrevented || !hasOnlyCtrl) return;
-    // A keyboard for another script has no k, but it has the key.
-    const isK = e.key > "~" ? e.code === "KeyK" : e.key.toLowerCase() === "k";
-    if (!isK) return;
+    if (isComposing(e) || e.defaultPrevented || !hasOnlyCtrl || !isLetter(e, "k")) return;
 
     const list = this.renderRoot.querySelector<RoomList>("chat-rooms");
     const isFocusElsewhere = e.target !== document.body && !e.composedPath().includes(this);
