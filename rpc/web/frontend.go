@@ -25,7 +25,7 @@ var (
 	pageFiles, _   = fs.Sub(frontendFiles, "page") // fails only for an invalid path
 	moduleFiles, _ = fs.Sub(frontendFiles, "ui/dist")
 	pages          = Static(pageFiles)
-	modules        = Static(moduleFiles)
+	modules        = newStaticFiles(moduleFiles)
 )
 
 // Page is the content of session.json, which configures the page. chat.Page
@@ -111,6 +111,5 @@ func serveChunk(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 
-	w.Header().Set("Cache-Control", "max-age=31536000, immutable") // an error replaces it
-	modules.ServeHTTP(w, r)
+	modules.serve(w, r, "max-age=31536000, immutable")
 }

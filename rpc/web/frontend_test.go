@@ -131,6 +131,29 @@ func TestFrontend_RollingUpgrade(t *testing.T) {
 	}
 }
 
+// TestFrontend_CachingMiddleware: the application lets browsers keep all its
+// paths for a week. After an upgrade, a reload must still get the new ui.js.
+func TestFrontend_CachingMiddleware(t *testing.T) {
+	node := newFrontend()
+	for path, want := range map[string]string{
+		"/chat/":                       "no-cache",
+		"/chat/ui.js":                  "no-cache",
+		"/chat/client.js":              "no-cache",
+		"/chat/" + firstLoad(t)[2]:     "max-age=31536000, immutable",
+		"/chat/ui/unknown-AAAAAAAA.js": "no-store",
+		"/chat/session.json":           "no-store",
+		"/chat/openapi.yaml":           "no-store",
+		"/chat/unknown":                "no-store",
+		"/chat/admin":                  "no-store",
+		"/chat":                        "no-store",
+	} {
+		w := httptest.NewRecorder()
+		w.Header().Set("Cache-Control", "public, max-age=604800")
+		node.ServeHTTP(w, httptest.NewRequest("GET", path, nil))
+		assert.Equal(t, []string{want}, w.Header().Values("Cache-Control"), path)
+	}
+}
+
 func TestFrontend_Licenses(t *testing.T) {
 	got := getFile(t, newFrontend(), "ui/licenses.txt").body
 	for _, want := range []string{"==== lit ", "Google LLC", "==== @bufbuild/protobuf ", "Buf Technologies"} {

@@ -11,11 +11,13 @@ import (
 // Mount serves the routes of next below prefix, such as "/chat/". The slashes
 // around prefix are optional. Unlike [http.StripPrefix], it explains a request
 // that lacks the prefix, and never lets next redirect to a path outside of it.
+// No cache stores a response unless next allows that.
 func Mount(prefix string, next http.Handler) http.Handler {
 	prefix = strings.TrimSuffix(cleanPath(prefix), "/")
 	escaped := (&url.URL{Path: prefix}).EscapedPath()
 
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		forbidCaching(w)
 		whole := "/" + strings.TrimPrefix(r.URL.EscapedPath(), "/") // a router may have stripped the slash
 
 		// The links of a page are relative to the path that the browser has

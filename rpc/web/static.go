@@ -22,10 +22,14 @@ import (
 // If there is a file NAME.br, it must have the content of NAME in the format
 // Brotli, and browsers that accept this format receive it in place of NAME.
 //
-// Browsers check their copy before each use, unless the header Cache-Control of
-// the response is already set. A path that ends with a slash stands for its
-// index.html. The handler lists no directories, and ignores ranges.
-func Static(fsys fs.FS) http.Handler {
+// Browsers check their copy before each use. A path that ends with a slash stands
+// for its index.html. The handler lists no directories, and ignores ranges.
+func Static(fsys fs.FS) http.Handler { return newStaticFiles(fsys) }
+
+// staticFiles has a function for each path, which loads the file only once.
+type staticFiles map[string]func() (*staticFile, error)
+
+func newStaticFiles(fsys fs.FS) staticFiles {
 	files := staticFiles{}
 	// A file that cannot be listed gets the status 404, like a missing file.
 	_ = fs.WalkDir(fsys, ".", func(name string, d fs.DirEntry, err error) error {
@@ -37,10 +41,14 @@ func Static(fsys fs.FS) http.Handler {
 	return files
 }
 
-// staticFiles has a function for each path, which loads the file only once.
-type staticFiles map[string]func() (*staticFile, error)
-
 func (s staticFiles) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	s.serve(w, r, "no-cache") // use the copy only if it has the same ETag
+}
+
+// serve gives a file the header Cache-Control, but not an error or a redirect.
+func (s staticFiles) serve(w http.ResponseWriter, r *http.Request, cacheControl string) {
+	forbidCaching(w)
+
 	name := strings.TrimPrefix(r.URL.Path, "/")
 	if name == "" || strings.HasSuffix(name, "/") {
 		name += "index.html"
@@ -54,6 +62,7 @@ func (s staticFiles) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		if f, err := load(); err != nil {
 			rejectStatic(w, http.StatusInternalServerError)
 		} else {
+			w.Header().Set("Cache-Control", cacheControl)
 			f.serve(w, r)
 		}
 	case s[name+"/index.html"] != nil:
@@ -66,12 +75,13 @@ func (s staticFiles) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// rejectStatic writes an error that no cache may store, because the next
-// version of the program may have the file.
-func rejectStatic(w http.ResponseWriter, status int) {
-	w.Header().Set("Cache-Control", "no-store")
-	http.Error(w, http.StatusText(status), status)
-}
+func rejectStatic(w http.ResponseWriter, status int) { http.Error(w, http.StatusText(status), status) }
+
+// forbidCaching begins each response, and a route that allows caching sets the
+// header again. Servers of single-page applications often set max-age for all
+// paths. A browser would then keep an old script after an upgrade, or an error,
+// and a shared cache could keep the data of a user.
+func forbidCaching(w http.ResponseWriter) { w.Header().Set("Cache-Control", "no-store") }
 
 // staticFile is a file that is ready to be sent.
 type staticFile struct {
@@ -121,9 +131,6 @@ func loadStaticFile(fsys fs.FS, name string) (*staticFile, error) {
 
 func (f *staticFile) serve(w http.ResponseWriter, r *http.Request) {
 	h := w.Header()
-	if h.Get("Cache-Control") == "" {
-		h.Set("Cache-Control", "no-cache") // use the copy only if it has the same ETag
-	}
 	h.Set("ETag", "W/"+f.etag) // weak, because all encodings have it
 	h.Add("Vary", "Accept-Encoding")
 	if strings.Contains(r.Header.Get("If-None-Match"), f.etag) {
