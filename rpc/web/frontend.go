@@ -77,7 +77,9 @@ func addFrontend(mux *http.ServeMux, configure func(*http.Request) Page) {
 }
 
 // pagePolicy returns a Content-Security-Policy that lets the page call only its
-// own server and the endpoints.
+// own server and the endpoints. Pictures may come from anywhere, because the
+// application supplies avatars. The components load no address that a user has
+// chosen.
 func pagePolicy(endpoints []string) string {
 	servers := "'self'"
 	sockets := ""
@@ -91,7 +93,7 @@ func pagePolicy(endpoints []string) string {
 	}
 
 	return "default-src 'none'; script-src 'self'; style-src 'self'; manifest-src 'self'; " +
-		"img-src " + servers + "; media-src " + servers + "; connect-src " + servers + sockets + "; " +
+		"img-src 'self' http: https: data:; media-src " + servers + "; connect-src " + servers + sockets + "; " +
 		"frame-ancestors 'self'; base-uri 'none'; form-action 'none'; require-trusted-types-for 'script'"
 }
 

@@ -1,10 +1,12 @@
 package browsertest
 
 import (
+	"net/http"
 	"testing"
 
 	"github.com/alecthomas/assert/v2"
 
+	"example.com/chat/internal/dev/must"
 	"example.com/chat/rpc/admin"
 	"example.com/chat/rpc/client"
 )
@@ -53,6 +55,63 @@ func TestHostRoom_SuppliedData(t *testing.T) {
 
 	tab.openProfile()
 	tab.misses("dialog [name=displayName]", "")
+}
+
+// TestHostRoom_Avatars: the page of the handler shows the application's picture
+// from another origin, or else only the initial. It requests no address that a
+// user has chosen.
+func TestHostRoom_Avatars(t *testing.T) {
+	pages.enter(t)
+	s := startSite(t, hostUsers(map[string]string{"ann": "Ann", "ben": "Ben", "cat": "Cat", "eve": "Eve"}))
+	ann, ben, cat, eve := s.newUserNamed("ann"), s.newUserNamed("ben"), s.newUserNamed("cat"), s.newUserNamed("eve")
+	room := s.newRoom(eve, ann, ben, cat)
+
+	cdn := newHost()
+	t.Cleanup(func() { assert.NoError(t, cdn.stop()) })
+	cdn.mux.HandleFunc("/chosen", func(http.ResponseWriter, *http.Request) { t.Error("the page has loaded a user's address") })
+	picture := testSite{cdn, t}.serve("image/svg+xml", "", `<svg xmlns="http://www.w3.org/2000/svg" width="7" height="7"/>`)
+	assert.NoError(t, s.node.Admin().EnsureUser(t.Context(), admin.User{ID: "ben", AvatarURI: cdn.url + picture}))
+	assert.NoError(t, s.node.Admin().EnsureUser(t.Context(), admin.User{ID: "cat", AvatarURI: cdn.url + "/missing"}))
+
+	chosen := cdn.url + "/chosen"
+	must.Get(eve.UpdateAccount(t.Context(), client.AccountUpdate{AvatarURI: &chosen}))
+	must.Get(eve.UpdateRoom(t.Context(), room.ID, client.RoomUpdate{AvatarURI: &chosen}))
+	eve.sendDraft(client.ToRoom(room.ID), client.Draft{
+		Text:        "from Eve ![picture](" + chosen + ")",
+		Attachments: []client.Attachment{{URI: chosen, ThumbnailURI: chosen, MediaType: "image/png", Name: "it.png"}},
+	})
+	ben.send(room, "from Ben")
+	cat.send(room, "from Cat")
+
+	s.mux.HandleFunc("/login", func(w http.ResponseWriter, r *http.Request) {
+		http.SetCookie(w, &http.Cookie{Name: "user", Value: "ann"})
+		http.Redirect(w, r, "/page/#"+room.ID, http.StatusSeeOther)
+	})
+	tab := openURL(t, "ann", s.url+"/login", pageOptions{})
+	pictureOf := func(text string) string { return `$(".avatar img", ` + tab.find(".row", text) + ` ?? document.head)` }
+	tab.waitFor(`%s?.naturalWidth === 7`, pictureOf("from Ben"))
+	tab.waitFor(`%s?.checkVisibility() === false`, pictureOf("from Cat"))
+	tab.sees(".row", "from Eve")
+	tab.expect(`$$("img").filter((e) => e.src.includes("chosen")).length`, "0")
+}
+
+// TestHostRoom_FirstVisit: a member is added before the first visit. An open
+// page shows the name as soon as that member has read the room.
+func TestHostRoom_FirstVisit(t *testing.T) {
+	pages.enter(t)
+	s := startSite(t, hostUsers(map[string]string{"sam": "Sam", "ann": "Ann Lee"}))
+	sam := s.newUserNamed("sam")
+	room := s.newKeyRoom("Order 1", sam, testUser{name: "ann"})
+	seq := sam.send(room, "Thank you")
+	tab := sam.open(room.appTag())
+	tab.sees("[part=header]", "Unnamed user")
+
+	ann := s.newUserNamed("ann")
+	waitUntil(t, "the cluster has the name", func() bool {
+		return must.Get(ann.OwnAccount(t.Context())).DisplayName != ""
+	})
+	assert.NoError(t, ann.MarkRead(t.Context(), room.ID, seq))
+	tab.sees("[part=header]", "Ann Lee")
 }
 
 // TestHostRoom_Described: an open page shows the picture and the topic that the

@@ -639,6 +639,7 @@ export class Mirror {
         if (kind.value.name === "typing") this.#typing.addUser(kind.value.roomId, kind.value.user);
         return;
       case "readMarker":
+        this.#profiles.noteVisit(kind.value.roomId, kind.value.user);
         return void this.#tasks.run(() => this.#memberMarkers.move(kind.value.roomId, kind.value.user, kind.value.seq));
     }
   }

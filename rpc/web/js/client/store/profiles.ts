@@ -37,6 +37,9 @@ interface Entry {
 
   /** Whether a read waits for the turn of the room. */
   isWaiting?: boolean;
+
+  /** Whether the user is known to have visited the chat. */
+  hasVisited?: boolean;
 }
 
 interface ProfileCacheOptions {
@@ -107,7 +110,7 @@ export class ProfileCache {
 
   /**
    * expire makes profiles old, because an event in a room suggests that their
-   * accounts are deleted.
+   * accounts have changed or are deleted.
    */
   expire(roomId: string, names: string[]) {
     const old = Date.now() - maxAge - 1;
@@ -115,6 +118,20 @@ export class ProfileCache {
       const entry = this.#entries.get(name);
       if (entry) Object.assign(entry, { roomId, time: old, pictureTime: old });
     }
+  }
+
+  /**
+   * noteVisit takes a user who has read a room. The cluster learns a name at the
+   * user's first visit, so a profile without a name is read once more.
+   */
+  noteVisit(roomId: string, name: string) {
+    const entry = this.#entries.get(name);
+    const isUnnamed = entry?.profile?.nameIsId && !entry.profile.displayName;
+    if (!isUnnamed || entry.hasVisited) return;
+
+    entry.hasVisited = true;
+    this.expire(roomId, [name]);
+    this.#options.onChange();
   }
 
   /** #requestPaced reads the newest waiting profiles of a room in one call. */

@@ -149,12 +149,17 @@ export function renderFace(id: string, label: string, picture: Picture = {}, pre
  * renderPicture loads only files of the cluster, and what the application has
  * supplied. With an address that a user has chosen, a foreign server would learn
  * who reads the chat, or this server would get a request with their cookies.
- *
- * A picture without a text for screen readers is invisible if it fails.
  */
 function renderPicture({ avatarUri = "", avatarFromHost }: Picture) {
-  if (isStoredFile(avatarUri)) return html`<img alt="" ${storedSource(avatarUri)} />`;
-  return avatarUri && avatarFromHost ? html`<img alt="" referrerpolicy="strict-origin" src=${avatarUri} />` : nothing;
+  if (isStoredFile(avatarUri))
+    return html`<img alt="" ${storedSource(avatarUri)} @load=${showIfLoaded} @error=${showIfLoaded} />`;
+  if (!avatarUri || !avatarFromHost) return nothing;
+  return html`<img alt="" referrerpolicy="strict-origin" src=${avatarUri} @error=${showIfLoaded} />`;
+}
+
+/** Browsers would draw their icon for a broken picture over the letter. */
+function showIfLoaded(e: Event) {
+  (e.target as HTMLElement).hidden = e.type !== "load";
 }
 
 /**
