@@ -22,10 +22,10 @@ import (
 )
 
 // startNode starts a cluster with one node, and returns its address.
-func startNode(t *testing.T) string {
+func startNode(t *testing.T, options ...grpc.ServerOption) string {
 	t.Helper()
 	lis := listenLocally(t)
-	startNodeAt(t, lis, lis.Addr().String())
+	startNodeAt(t, lis, lis.Addr().String(), options...)
 	return lis.Addr().String()
 }
 
@@ -39,7 +39,7 @@ func listenLocally(t *testing.T) net.Listener {
 
 // startNodeAt starts a cluster with one node that advertises an address, and
 // waits until it is ready.
-func startNodeAt(t *testing.T, lis net.Listener, advertise string) {
+func startNodeAt(t *testing.T, lis net.Listener, advertise string, options ...grpc.ServerOption) {
 	t.Helper()
 	node, err := chat.New(chat.Options{
 		NodeID:          "server1",
@@ -51,7 +51,7 @@ func startNodeAt(t *testing.T, lis net.Listener, advertise string) {
 	})
 	assert.NoError(t, err)
 
-	server := grpc.NewServer()
+	server := grpc.NewServer(options...)
 	node.Register(server)
 	go func() { _ = server.Serve(lis) }() // ends with Stop
 	t.Cleanup(func() {

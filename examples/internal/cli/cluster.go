@@ -41,8 +41,8 @@ func withClient(ctx context.Context, s *session, f flags, token client.Option, d
 	if f.noDiscovery {
 		s.dialOptions = append(s.dialOptions, client.WithoutDiscovery())
 	}
-	options := append([]client.Option{token}, s.dialOptions...)
-	if s.client, err = client.Dial(dialCtx, f.servers, options...); errors.Is(err, client.ErrTLSRequired) {
+	s.token = token
+	if s.client, err = s.dial(dialCtx, f.servers...); errors.Is(err, client.ErrTLSRequired) {
 		return err
 	} else if err != nil {
 		return fmt.Errorf("%w: %w", errNotConnected, err)
@@ -50,6 +50,12 @@ func withClient(ctx context.Context, s *session, f flags, token client.Option, d
 
 	err = do()
 	return errors.Join(err, s.client.Close())
+}
+
+// dial returns a new connection with the token of the user. The application may
+// demand that token for each call, even for the status.
+func (s *session) dial(ctx context.Context, addrs ...string) (*client.Client, error) {
+	return client.Dial(ctx, addrs, append([]client.Option{s.token}, s.dialOptions...)...)
 }
 
 func showStatus(ctx context.Context, s *session, _ arguments) error {
@@ -121,7 +127,11 @@ func showStatus(ctx context.Context, s *session, _ arguments) error {
 func (s *session) requestStatus(ctx context.Context, addr string) (client.ClusterStatus, error) {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
-	c, err := client.Dial(ctx, []string{addr}, s.dialOptions...)
+
+	c, err := s.dial(ctx, addr)
+	if errors.Is(err, client.ErrTLSRequired) { // for the token, which chat itself does not need here
+		c, err = client.Dial(ctx, []string{addr}, s.dialOptions...)
+	}
 	if err != nil {
 		return client.ClusterStatus{}, err
 	}

@@ -28,6 +28,7 @@ func newTestUser(t *testing.T, c *chattest.Cluster) *testUser {
 	u := &testUser{t: t, buf: &outputBuffer{}}
 	u.session = &session{
 		client:       c.Dial(),
+		token:        client.WithToken(""),
 		dialOptions:  []client.Option{client.WithDialer(c.Dialer("client"))},
 		servers:      []string{c.Nodes[0].Addr},
 		out:          newPrinter(u.buf, false),

@@ -19,7 +19,8 @@ import (
 // session is the state of the client during one run of the program.
 type session struct {
 	client      *client.Client
-	dialOptions []client.Option // for further connections to single nodes
+	token       client.Option   // with which the program has started
+	dialOptions []client.Option // the other options of each connection
 	servers     []string        // the addresses from the command line
 
 	out    printer // prints the results of the current command

@@ -12,7 +12,10 @@ import (
 	"testing/synctest"
 
 	"github.com/alecthomas/assert/v2"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/status"
 
 	"example.com/chat"
 	"example.com/chat/internal/dev/heavy"
@@ -168,4 +171,27 @@ func TestRun_Token(t *testing.T) {
 	expect("", "profile", "rejected the token in CHAT_TOKEN")
 	expect("", "--token-file "+file+" profile", "alice")
 	expect("", "--token-file "+session+" profile", "--token-file: open")
+}
+
+// TestRun_StatusHasToken: the application demands a token for each call, and a
+// healthy node must not count as unreachable.
+func TestRun_StatusHasToken(t *testing.T) {
+	heavy.Only(t)
+	var demandsToken atomic.Bool
+	check := func(ctx context.Context, r any, _ *grpc.UnaryServerInfo, next grpc.UnaryHandler) (any, error) {
+		if demandsToken.Load() && len(metadata.ValueFromIncomingContext(ctx, "authorization")) == 0 {
+			return nil, status.Error(codes.Unauthenticated, "log in")
+		}
+		return next(ctx, r)
+	}
+	addr := startNode(t, grpc.UnaryInterceptor(check))
+	session := filepath.Join(t.TempDir(), "session")
+	runOnce(t, chattest.Password, "--servers", addr, "--session", session, "register", "alice")
+	t.Setenv(tokenVariable, must.Get(loadSession(session)).Token)
+	demandsToken.Store(true)
+
+	for _, command := range [][]string{{"status"}, {"connect", addr}} {
+		_, out, errs := runOnce(t, "", append([]string{"--servers", addr}, command...)...)
+		assert.Contains(t, out, addr+"  applied ", "%s: %s", command, errs)
+	}
 }
