@@ -16,9 +16,10 @@ import (
 // older than its backup. The cluster may be running: nodes that have this bucket
 // in their options use it within 15 seconds.
 //
-// The former owner stores and deletes nothing more there. The new owner later
-// deletes the files that it does not know, and the backups of other clusters.
-// So never take the bucket of a cluster whose data you still need.
+// The former owner stores and deletes nothing more there. After seven days, the
+// new owner deletes the files that it does not know. It deletes the backups of
+// other clusters when its own backup covers its window. After a mistake, stop the
+// new owner before that, and give the bucket back.
 //
 // If one of the two clusters is a restore or a copy of the other, the former
 // owner would also reject its clients. TakeBucket therefore fails with

@@ -423,8 +423,8 @@ func (b *Bucket) acquireOrRenew(ctx context.Context, o observation, p purpose, n
 		isTaken = !o.isEmpty
 		next.OldGeneration = &o.generation
 	case o.mayTakeOver() && leadsCopy:
-		// With a generation of its own, this copy can never take over, not even
-		// after a restart while the owner is down.
+		// With a generation of its own, this copy cannot take over while the lease
+		// exists, not even after a restart while the owner is down.
 		return true, b.replaceGeneration(ctx, o.generation, rand.Text())
 	default:
 		return false, b.reject(o)

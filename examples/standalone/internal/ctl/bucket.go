@@ -27,8 +27,9 @@ func takeBucket(ctx context.Context, c *call) error {
 
 	object := map[string]any{"cluster": s.ClusterID, "done": c.yes}
 	if !c.yes {
-		return c.print(object, "cluster %s would own %s, and later delete the files and backups\n"+
-			"of other clusters there\nnothing was done; add --yes to take the bucket", s.ClusterID, b)
+		return c.print(object, "cluster %s would own %s, and delete the files of other clusters there\n"+
+			"after seven days, and their backups after its backup window, unless you give the bucket back before\n"+
+			"nothing was done; add --yes to take the bucket", s.ClusterID, b)
 	}
 
 	_, _ = fmt.Fprintln(c.progress.log, "taking the bucket; after a crash of its owner, this can take 45 seconds")
