@@ -316,7 +316,7 @@ func newRenewedBucket(t *testing.T) string {
 // clusters run.
 func TestTools_SplitBrain(t *testing.T) {
 	heavy.Only(t)
-	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), waitTimeout)
 	defer cancel()
 	ports, err := demo.FreePorts(randomPort(), 2)
 	assert.NoError(t, err)

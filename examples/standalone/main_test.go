@@ -59,7 +59,7 @@ func randomPort() int { return 10_000 + 10*rand.IntN(2000) }
 // the same order.
 func TestKill9(t *testing.T) {
 	heavy.OrRace(t)
-	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), waitTimeout)
 	defer cancel()
 	r, err := demo.KillLeaders(ctx, t.Output(), randomPort(), heavy.Choose(1, 3))
 	assert.NoError(t, err)

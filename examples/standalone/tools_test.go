@@ -12,7 +12,6 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/alecthomas/assert/v2"
 
@@ -66,7 +65,7 @@ func startProcessWithEnv(t *testing.T, out io.Writer, env []string, args ...stri
 
 func dial(t *testing.T, addr string) *client.Client {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), waitTimeout)
 	defer cancel()
 	c, err := client.Dial(ctx, []string{addr})
 	assert.NoError(t, err)

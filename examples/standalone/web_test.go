@@ -397,7 +397,7 @@ func TestRunNode_GRPCOfProxy(t *testing.T) {
 	port := strconv.Itoa(ports[0])
 	startNodeProcess(t, t.Output(), "--id", "a", "--port", port, "--data-dir", filepath.Join(dir, "a"), "--tls-ca", cert, "--tls-cert", cert, "--tls-key", key)
 
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), waitTimeout)
 	defer cancel()
 	check := func(_ any, err error) {
 		t.Helper()
