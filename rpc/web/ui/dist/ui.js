@@ -10,5 +10,5 @@
   temml: MIT
 */
 import "./client.js";
-import "./ui/chunk-BXXOGUKM.js";
-export * from "./ui/index-7QQU7HXU.js";
+import "./ui/chunk-JIK2OX2S.js";
+export * from "./ui/index-KBOB6NKM.js";
