@@ -64,3 +64,28 @@ func TestSession_Replaced(t *testing.T) {
 		}
 	})
 }
+
+// TestSession_RetriedLogin: the response to a second login is lost, so its retry
+// finds no session to replace. The subscription continues all the same.
+func TestSession_RetriedLogin(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := chattest.New(t, 1)
+		ctx := t.Context()
+		node := c.Leader()
+		c.Client("alice")
+		alice := must.Get(client.Dial(ctx, []string{node.Addr}, client.WithDialer(c.Dialer("phone.sim:8443"))))
+		defer func() { _ = alice.Close() }()
+		must.Get(alice.Login(ctx, "alice", chattest.Password))
+		events := connect(t, alice)
+
+		c.CutOneWay(node.Name, "phone")
+		time.AfterFunc(time.Second, func() {
+			c.Reset(node.Name, "phone")
+			c.Heal()
+		})
+		must.Get(alice.Login(ctx, "alice", chattest.Password))
+
+		must.Get(alice.Send(ctx, client.ToUser("alice"), client.Draft{Text: "after the login"}))
+		expectTexts(t, takeEvents(t, events), "after the login")
+	})
+}

@@ -31,6 +31,10 @@ type sessionToken struct {
 type login struct {
 	ctx context.Context // canceled by end
 	end context.CancelFunc
+
+	// account is empty if the token came from an option. The mu of the Client
+	// guards it.
+	account string
 }
 
 // errLoginEnded ends the subscriptions of a client that has logged out.
@@ -39,7 +43,7 @@ var errLoginEnded = fmt.Errorf("%w: this client has logged out", chaterr.ErrUnau
 // newSessionToken returns the first token of a login.
 func newSessionToken(value string, renewable bool) *sessionToken {
 	ctx, cancel := context.WithCancel(context.Background())
-	return &sessionToken{value: value, renewable: renewable, login: &login{ctx, cancel}}
+	return &sessionToken{value: value, renewable: renewable, login: &login{ctx: ctx, end: cancel}}
 }
 
 func (c *Client) currentToken() *sessionToken {
@@ -48,18 +52,20 @@ func (c *Client) currentToken() *sessionToken {
 	return c.token
 }
 
-// replaceToken runs a call that may replace the session. call returns the new
-// token, or "" if the session was not replaced.
-func (c *Client) replaceToken(call func() string) {
+// replaceToken runs a call that may replace the session. call gets the account
+// of that session, if it is known. It returns the new token, or "" if the session
+// was not replaced.
+func (c *Client) replaceToken(call func(account string) string) {
 	c.mu.Lock()
 	old := c.token
+	account := old.login.account
 	old.replacing++
 	if old.replacing == 1 {
 		old.settled = make(chan struct{})
 	}
 	c.mu.Unlock()
 
-	value := call()
+	value := call(account)
 
 	c.mu.Lock()
 	defer c.mu.Unlock()

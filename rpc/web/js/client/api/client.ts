@@ -302,7 +302,7 @@ export class Client {
   }
 
   #startSession({ token, account, serverTime }: LoginResponse | CreateGuestResponse): Account {
-    this.#session.start(token);
+    this.#session.start(token, account!.name);
     this.#session.updateClock(serverTime);
     return account!;
   }

@@ -13,6 +13,9 @@ export class Session {
   /** The name of the user whom the application must identify, or "". */
   user = "";
 
+  /** The name of the account of the last login, or "". */
+  account = "";
+
   /** The push token that the last call of UpdateSession has stored, or "". */
   pushToken = "";
 
@@ -51,10 +54,11 @@ export class Session {
   }
 
   /** start continues with the token of a login. */
-  start(token: string) {
+  start(token: string, account: string) {
     // After a login to the same account, the transport has set the token.
     if (token !== this.token) this.#login = new AbortController();
     this.token = token;
+    this.account = account;
   }
 
   /** end forgets the token, and aborts loggedOut. */
@@ -62,6 +66,7 @@ export class Session {
     this.#login.abort();
     this.#login = new AbortController();
     this.token = "";
+    this.account = "";
     this.pushToken = "";
   }
 

@@ -2,6 +2,7 @@ import { create, toBinary } from "@bufbuild/protobuf";
 import type { DescMessage, DescMethodUnary, MessageInitShape, MessageShape } from "@bufbuild/protobuf";
 import type { ContextValues, StreamResponse, Transport, UnaryResponse } from "@connectrpc/connect";
 import { createConnectTransport } from "@connectrpc/connect-web";
+import type { LoginResponse } from "../../gen/raftchat/v1/account_pb.ts";
 import { anySignal, throwIfAborted, timeoutSignal } from "../base/abort.ts";
 import {
   checkpointKey,
@@ -143,11 +144,15 @@ export class FailoverTransport implements Transport {
     }
     if (!replacesSession(method)) return call;
 
-    const old = this.session.token;
+    const { token: old, account: previous } = this.session;
     const replacement = call.then(({ message }) => {
-      const { token = "", replacedSession = true } = message as { token?: string; replacedSession?: boolean };
-      if (replacedSession && this.session.token === old) this.session.token = token;
-      return replacedSession ? token : "";
+      // If the response to an earlier attempt of a login was lost, that attempt
+      // has ended the old session, and this one has replaced nothing.
+      const { token = "", replacedSession = true, account } = message as Partial<LoginResponse>;
+      if (!replacedSession && account?.name !== previous) return "";
+
+      if (this.session.token === old) this.session.token = token;
+      return token;
     });
     this.session.trackReplacement(old, replacement);
     await replacement;
