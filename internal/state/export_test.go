@@ -104,7 +104,7 @@ func randomImport(g *statetest.Generator, nowMS int64, era int) *ImportMessages 
 			ThreadRoot:     key(),
 			Deleted:        oneIn(5),
 			System:         oneIn(5),
-			Requester:      names[user()],
+			Requester:      new(user()),
 			ShowsRequester: oneIn(2),
 			Reactions:      []*ImportedReaction{{Key: "ok", Users: []uint32{user()}}},
 		})

@@ -164,6 +164,8 @@ func checkImportedMessage(m *ImportedMessage, isUnknown func(user uint32) bool) 
 		return malformed("a message has no key")
 	case hasSender(m) && isUnknown(m.Sender):
 		return malformed("a sender is not among the users of the import")
+	case m.Requester != nil && isUnknown(*m.Requester):
+		return malformed("a requester is not among the users of the import")
 	case m.TimeMs <= 0:
 		return invalid("a message has no time after 1970; set its time")
 	case m.UpdateTimeMs != 0 && m.UpdateTimeMs < m.TimeMs:
@@ -473,7 +475,7 @@ func (im *importer) fillMessage(to *conversation, seq uint64, msg *fsmpb.Message
 		}
 	}
 
-	if requester := im.accountID(m.Requester); requester != 0 {
+	if requester := im.requesterOf(m); requester != 0 {
 		msg.Requester = requester
 		msg.ShowsRequester = m.ShowsRequester
 		if m.ShowsRequester { // the user can then delete it; see mayDelete
@@ -484,6 +486,15 @@ func (im *importer) fillMessage(to *conversation, seq uint64, msg *fsmpb.Message
 
 	opened := &openedMessage{access: access{room: to.id, rec: to.rec}, seq: seq, Message: msg}
 	im.addReactions(opened, to, m.Reactions)
+}
+
+// requesterOf returns the account of the requester of a message, or 0. It creates
+// no account.
+func (im *importer) requesterOf(m *ImportedMessage) uint64 {
+	if m.Requester == nil {
+		return 0
+	}
+	return im.accountID(im.command.Users[*m.Requester].Name)
 }
 
 // countReply counts a further reply in the root of a thread. It returns the ID

@@ -148,15 +148,18 @@ func (im *importer) followImported(thread *conversation, account uint64, m *fsmp
 // inviteImported repeats an invitation, if its inviter may still invite.
 func (im *importer) inviteImported(account uint64, m *fsmpb.Member, inviterName string) {
 	room := im.room
-	inviter := im.accountID(inviterName)
-	own := im.member(inviter, room.id)
-	if !mayInvite(room.rec.Rules, roleOf(room.rec, inviter, own)) {
+	if !im.mayInviteByName(inviterName, room.id, room.rec) {
 		return
 	}
 
-	im.account = inviter
-	im.invite(room.id, room.rec, own, account, m)
+	im.account = im.accountID(inviterName)
+	im.invite(room.id, room.rec, im.member(im.account, room.id), account, m)
 	im.account = 0
+}
+
+func (r *reader) mayInviteByName(name string, room uint64, rec *fsmpb.Room) bool {
+	inviter := r.accountID(name)
+	return mayInvite(rec.Rules, roleOf(rec, inviter, r.member(inviter, room)))
 }
 
 // seqBefore returns the number of the message before the one with a key. If the

@@ -57,11 +57,11 @@ func (im *importTarget) checkMessage(m *ImportedMessage) (to *conversation, outc
 	switch place := im.places[m.Key]; {
 	case im.mayHaveExpired(m.TimeMs):
 		return nil, ImportExists
-	case place != nil && im.hasFormerSender(m, place):
+	case place != nil && im.hasFormerOwner(m, place):
 		return nil, ImportSenderReplaced
 	case place != nil:
 		return nil, ImportExists
-	case hasSender(m) && im.isDeletedUser(m.Sender):
+	case hasSender(m) && im.isDeletedUser(m.Sender), m.Requester != nil && im.isDeletedUser(*m.Requester):
 		return nil, ImportUserDeleted
 	}
 
@@ -78,17 +78,21 @@ func (im *importTarget) checkMessage(m *ImportedMessage) (to *conversation, outc
 	return to, ImportAdded
 }
 
-// hasFormerSender reports whether the room has a message of an export under a
-// deleted account, whose user the export brings back. The message may be erased,
-// and so must not count as arrived.
-func (im *importTarget) hasFormerSender(m *ImportedMessage, place *fsmpb.Imported) bool {
-	if im.users == nil || !hasSender(m) || im.isDeletedUser(m.Sender) {
+// hasFormerOwner reports whether the room has a message of an export whose sender
+// or requester is a deleted account, and whether the export brings that user back.
+// The message may be erased, and so must not count as arrived.
+func (im *importTarget) hasFormerOwner(m *ImportedMessage, place *fsmpb.Imported) bool {
+	if im.users == nil {
 		return false
 	}
 
-	stored := im.source.message(cmp.Or(place.Thread, im.room.id), place.Seq).GetSender()
-	isSame := stored != 0 && stored == im.users[m.Sender].account
-	return !isSame && im.source.activeAccount(stored) == nil
+	stored := im.source.message(cmp.Or(place.Thread, im.room.id), place.Seq)
+	isFormer := func(account uint64, user uint32) bool {
+		isSame := account != 0 && account == im.users[user].account
+		return !isSame && !im.isDeletedUser(user) && im.source.activeAccount(account) == nil
+	}
+	return (hasSender(m) && isFormer(stored.GetSender(), m.Sender)) ||
+		(m.Requester != nil && stored.GetRequester() != 0 && isFormer(stored.Requester, *m.Requester))
 }
 
 func (im *importTarget) isDeletedUser(user uint32) bool {
@@ -228,15 +232,23 @@ func (r *reader) isNameTakenForImport(c *ImportMessages) bool {
 }
 
 // ImportAddsMembers reports whether a command would give a new member to a room
-// that has messages.
-func (v *View) ImportAddsMembers(c *ImportMessages) bool {
+// that has messages. withMemberships says whether the memberships of the command
+// count, including its invitations.
+func (v *View) ImportAddsMembers(c *ImportMessages, withMemberships bool) bool {
 	room, _ := v.findImportRoom(v.meta, c)
 	rec := v.room(room)
 	if rec.GetLastSeq() == 0 || rec.LastSeq > rec.ImportedSeq {
 		return false
 	}
 
-	return slices.ContainsFunc(c.Members, func(user uint32) bool {
+	users := slices.Clone(c.Members)
+	for _, m := range c.Memberships {
+		joins := m.Role > RoleInvited || (m.Role == RoleInvited && v.mayInviteByName(m.Inviter, room, rec))
+		if withMemberships && m.ThreadRoot == 0 && joins {
+			users = append(users, m.User)
+		}
+	}
+	return slices.ContainsFunc(users, func(user uint32) bool {
 		former := v.member(v.accountID(c.Users[user].Name), room)
 		return (former == nil || !hasTakenPart(former)) && !v.findUser(v.meta, c, user).isDeleted
 	})

@@ -1095,7 +1095,8 @@ type ImportMessagesRequest struct {
 	// readers.
 	Members []string `protobuf:"bytes,6,rep,name=members,proto3" json:"members,omitempty"`
 	// The members that other requests add, if their display names do not fit into
-	// one request. They do not join through this request.
+	// one request. Listing a user here adds nobody. List the users of memberships
+	// here too, if the check of members shall also protect the history from them.
 	OtherMembers []string `protobuf:"bytes,19,rep,name=other_members,json=otherMembers,proto3" json:"other_members,omitempty"`
 	// Up to 1,000 messages. Times must not decrease within the room, or within a
 	// thread, which begins with its root message.

@@ -3942,7 +3942,8 @@ definitions:
           type: string
         description: |-
           The members that other requests add, if their display names do not fit into
-          one request. They do not join through this request.
+          one request. Listing a user here adds nobody. List the users of memberships
+          here too, if the check of members shall also protect the history from them.
       messages:
         type: array
         items:

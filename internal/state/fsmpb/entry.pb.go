@@ -7273,10 +7273,10 @@ type ImportMessages_Message struct {
 	Pinned           bool          `protobuf:"varint,14,opt,name=pinned,proto3" json:"pinned,omitempty"`
 	Silent           bool          `protobuf:"varint,15,opt,name=silent,proto3" json:"silent,omitempty"`
 	Choices          []string      `protobuf:"bytes,16,rep,name=choices,proto3" json:"choices,omitempty"`
-	// Canonical name of the account with which the message is erased, and
-	// whether readers may know it.
-	Requester      string `protobuf:"bytes,17,opt,name=requester,proto3" json:"requester,omitempty"`
-	ShowsRequester bool   `protobuf:"varint,18,opt,name=shows_requester,json=showsRequester,proto3" json:"shows_requester,omitempty"`
+	// The user with whom the message is erased, and whether readers may know
+	// that user.
+	Requester      *uint32 `protobuf:"varint,17,opt,name=requester,proto3,oneof" json:"requester,omitempty"`
+	ShowsRequester bool    `protobuf:"varint,18,opt,name=shows_requester,json=showsRequester,proto3" json:"shows_requester,omitempty"`
 	// The message is only the place of a deleted one, and has no content.
 	Deleted bool `protobuf:"varint,19,opt,name=deleted,proto3" json:"deleted,omitempty"`
 	// The message has no sender, which also holds for a deleted one.
@@ -7427,11 +7427,11 @@ func (x *ImportMessages_Message) GetChoices() []string {
 	return nil
 }
 
-func (x *ImportMessages_Message) GetRequester() string {
-	if x != nil {
-		return x.Requester
+func (x *ImportMessages_Message) GetRequester() uint32 {
+	if x != nil && x.Requester != nil {
+		return *x.Requester
 	}
-	return ""
+	return 0
 }
 
 func (x *ImportMessages_Message) GetShowsRequester() bool {
@@ -7593,7 +7593,7 @@ const file_raftchat_fsm_v1_entry_proto_rawDesc = "" +
 	"\trequester\x18\n" +
 	" \x01(\x04H\x00R\trequester\x88\x01\x01B\f\n" +
 	"\n" +
-	"_requester\"\xd3\x14\n" +
+	"_requester\"\xe6\x14\n" +
 	"\x0eImportMessages\x12\x12\n" +
 	"\x04room\x18\x01 \x01(\x04R\x04room\x12\x19\n" +
 	"\broom_key\x18\x02 \x01(\tR\aroomKey\x12\x12\n" +
@@ -7657,7 +7657,7 @@ const file_raftchat_fsm_v1_entry_proto_rawDesc = "" +
 	"\bskeleton\x18\x02 \x01(\tR\bskeleton\x12!\n" +
 	"\fdisplay_name\x18\x03 \x01(\tR\vdisplayName\x12 \n" +
 	"\vunconfirmed\x18\x04 \x01(\bR\vunconfirmed\x12\x10\n" +
-	"\x03key\x18\x05 \x01(\x06R\x03key\x1a\xfd\x04\n" +
+	"\x03key\x18\x05 \x01(\x06R\x03key\x1a\x90\x05\n" +
 	"\aMessage\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\x06R\x03key\x12\x16\n" +
 	"\x06sender\x18\x02 \x01(\rR\x06sender\x12\x17\n" +
@@ -7676,11 +7676,13 @@ const file_raftchat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x04type\x18\r \x01(\tR\x04type\x12\x16\n" +
 	"\x06pinned\x18\x0e \x01(\bR\x06pinned\x12\x16\n" +
 	"\x06silent\x18\x0f \x01(\bR\x06silent\x12\x18\n" +
-	"\achoices\x18\x10 \x03(\tR\achoices\x12\x1c\n" +
-	"\trequester\x18\x11 \x01(\tR\trequester\x12'\n" +
+	"\achoices\x18\x10 \x03(\tR\achoices\x12!\n" +
+	"\trequester\x18\x11 \x01(\rH\x00R\trequester\x88\x01\x01\x12'\n" +
 	"\x0fshows_requester\x18\x12 \x01(\bR\x0eshowsRequester\x12\x18\n" +
 	"\adeleted\x18\x13 \x01(\bR\adeleted\x12\x16\n" +
-	"\x06system\x18\x14 \x01(\bR\x06system\x1a2\n" +
+	"\x06system\x18\x14 \x01(\bR\x06systemB\f\n" +
+	"\n" +
+	"_requester\x1a2\n" +
 	"\bReaction\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05users\x18\x02 \x03(\rR\x05users\",\n" +
@@ -8493,6 +8495,7 @@ func file_raftchat_fsm_v1_entry_proto_init() {
 	file_raftchat_fsm_v1_entry_proto_msgTypes[76].OneofWrappers = []any{}
 	file_raftchat_fsm_v1_entry_proto_msgTypes[79].OneofWrappers = []any{}
 	file_raftchat_fsm_v1_entry_proto_msgTypes[84].OneofWrappers = []any{}
+	file_raftchat_fsm_v1_entry_proto_msgTypes[90].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

@@ -64,7 +64,8 @@ type Summary struct {
 	// although its users are members or have written there. Erasing these users
 	// would remove their messages from these rooms. Outsiders has some of the
 	// other users, with whom they share these rooms. A room also counts as shared
-	// if its key lacks KeyPrefix, and none of the users is a member.
+	// if the application gave it a key without KeyPrefix, and none of the users is
+	// a member. The keys of an import from Slack say nothing about a tenant.
 	SharedRooms []string `json:"shared_rooms"`
 	Outsiders   []string `json:"outsiders"`
 

@@ -342,6 +342,40 @@ func TestImport_Repeated(t *testing.T) {
 	})
 }
 
+// TestImport_ErasedRequester: an answer to a user who was erased at the target
+// neither arrives later, nor counts as arrived when that user returns.
+func TestImport_ErasedRequester(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx := t.Context()
+		s := newShop(t, newCluster(t, 1))
+		must.Get(s.app.Post(chat.OnBehalfOf(ctx, "ann"), client.ToRoom(s.room.ID), client.Draft{Text: "answer"}))
+		name, content := s.export(exporter.Options{})
+		eraseAnn := func(app *admin.Client) {
+			must.Get(app.DeleteAccount(ctx, &adminpb.DeleteAccountRequest{User: "ann", Erase: true}))
+			time.Sleep(10 * time.Minute)
+		}
+
+		// The first run ends before the answer.
+		lines := slices.Collect(strings.Lines(content))
+		answer := slices.IndexFunc(lines, func(line string) bool { return strings.Contains(line, `"answer"`) })
+		firstPart := filepath.Join(t.TempDir(), "part.jsonl")
+		must.Do(os.WriteFile(firstPart, []byte(strings.Join(lines[:answer], "")+lines[len(lines)-1]), 0o600))
+		target := newCluster(t, 1)
+		importFile(t, target, firstPart)
+		eraseAnn(target.Leader().Admin())
+		assert.Zero(t, must.Get(importer.Import(ctx, target.Leader().Admin(), name, importer.Options{})).Added)
+
+		// A newer export brings the user back.
+		target = newCluster(t, 1)
+		importFile(t, target, name)
+		eraseAnn(target.Leader().Admin())
+		name, _ = s.export(exporter.Options{})
+		summary := must.Get(importer.Import(ctx, target.Leader().Admin(), name, importer.Options{}))
+		assert.Zero(t, summary.Existing)
+		assert.Contains(t, summary.Notes[0].Text, "for an account that was deleted")
+	})
+}
+
 // TestImport_Interrupted: at no point of an import does a user read what the
 // source has hidden.
 func TestImport_Interrupted(t *testing.T) {

@@ -17,6 +17,7 @@ import (
 	"example.com/chat/rpc/admin"
 	"example.com/chat/rpc/admin/internal/migration"
 	"example.com/chat/rpc/adminpb"
+	"example.com/chat/rpc/chatpb"
 )
 
 const (
@@ -70,6 +71,7 @@ type importer struct {
 	uniqueNames  map[string]room                    // see claimName
 	pending      map[room]*batch                    // by room.folded
 	members      map[room][]string                  // all that the file has listed
+	hasJoins     map[room]bool                      // see listJoiningUsers
 	public       map[room]bool                      // as the file says
 	skipped      map[uint64]int64                   // times of the messages with bad files, by checker.key
 	accounts     *batch                             // the users who are not sent yet, or nil
@@ -136,6 +138,7 @@ func Import(ctx context.Context, cluster *admin.Client, name string, o Options) 
 		pending:      map[room]*batch{},
 		confirmed:    map[string]bool{},
 		members:      map[room][]string{},
+		hasJoins:     map[room]bool{},
 		namesakes:    map[string][]*adminpb.ImportedUser{},
 		uniqueNames:  map[string]room{},
 		public:       map[room]bool{},
@@ -503,7 +506,7 @@ func (im *importer) flush(r room) {
 
 	describe(slices.Concat(b.request.Members, b.request.DirectUsers)...)
 	for _, m := range b.request.Messages {
-		describe(m.Sender)
+		describe(m.Sender, m.Requester)
 		for _, reaction := range m.Reactions {
 			describe(reaction.Users...)
 		}
@@ -519,10 +522,32 @@ func (im *importer) flush(r room) {
 	} else if len(b.request.Members) > 0 {
 		b.request.OtherMembers = im.members[b.room]
 	}
+	im.listJoiningUsers(b)
 	b.request.ConfirmedUsers = slices.Collect(maps.Keys(confirmed))
 
 	worker := maphash.Comparable(im.checker.seed, r) % workerCount
 	im.queues[worker] <- b
+}
+
+// listJoiningUsers lets the cluster check that the member lines of a batch open no
+// history of another source. A source ID rules that out. Only the first such batch
+// of a room is checked, because the later ones would have to repeat its users.
+func (im *importer) listJoiningUsers(b *batch) {
+	var users []string
+	for _, m := range b.request.Memberships {
+		if m.ThreadRoot == "" && m.Role >= chatpb.MemberRole_MEMBER_ROLE_INVITED {
+			users = append(users, m.User)
+		}
+	}
+	if len(users) == 0 || b.room.sourceID != "" || im.hasJoins[b.room] {
+		return
+	}
+
+	im.hasJoins[b.room] = true
+	b.request.OtherMembers = slices.Concat(b.request.OtherMembers, users)
+	if len(b.request.Members) == 0 {
+		b.request.OtherMembers = append(b.request.OtherMembers, im.members[b.room]...)
+	}
 }
 
 // sendBatch sends a batch with its files, and adds the response to the summary.

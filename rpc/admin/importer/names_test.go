@@ -141,6 +141,10 @@ func TestImport_OtherSourceReadsNothing(t *testing.T) {
 			"no message":   {listMembers("gina"), Options{}},
 			"public":       {listMembers("gina") + message, Options{Public: true}},
 			"many members": {listMembers(many...) + message, Options{}},
+			"member line":  {`{"room":"hr","member":"gina","role":"reader"}`, Options{}},
+			"invitation":   {`{"room":"hr","member":"gina","role":"invited","inviter":"ada"}` + message, Options{}},
+			"thread": {`{"room":"hr","member":"ada","role":"member","thread":"1"}` + "\n" +
+				`{"room":"hr","member":"gina","role":"reader"}`, Options{}},
 		} {
 			_, err := importText(t, cluster, tt.file, tt.options)
 			assert.IsError(t, err, client.ErrInvalid, name)
@@ -149,5 +153,28 @@ func TestImport_OtherSourceReadsNothing(t *testing.T) {
 		assert.Equal(t, 1, room.Members)
 
 		expectImport(t, cluster, listMembers(append(many, "ada")...), Options{}, "0 0")
+	})
+}
+
+// TestImport_ManyMemberLines: the members from the earlier requests of a file are
+// not those of another source, also after an interruption.
+func TestImport_ManyMemberLines(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cluster := chattest.Start(t, 1).Leader().Admin()
+		lines := []string{
+			`{"room":"all","members":["ada"]}`,
+			`{"room":"all","sender":"ada","time":"1999-01-01T00:00:00Z","text":"hi"}`,
+			`{"room":"all","member":"gina","role":"invited","inviter":"nobody"}`, // which no run can add
+		}
+		for i := range maxBatchMessages + 10 {
+			lines = append(lines, fmt.Sprintf(`{"room":"all","member":"user%d","role":"reader"}`, i))
+		}
+
+		expectImport(t, cluster, strings.Join(lines[:500], "\n"), Options{}, "1 0")
+		for range 2 {
+			expectImport(t, cluster, strings.Join(lines, "\n"), Options{}, "0 1")
+		}
+		room := must.Get(cluster.ListRooms(t.Context(), &adminpb.ListRoomsRequest{User: "ada"})).Rooms[0]
+		assert.Equal(t, 1+maxBatchMessages+10, room.Members)
 	})
 }

@@ -341,9 +341,11 @@ func (c *importCall) convertMessage(m *adminpb.ImportedMessage) (out *state.Impo
 		return nil, err
 	}
 	if m.Requester != "" {
-		if out.Requester, err = c.accountName("requester", m.Requester); err != nil {
+		requester, err := c.addUser("requester", m.Requester)
+		if err != nil {
 			return nil, err
 		}
+		out.Requester = &requester
 	}
 
 	out.Sender, err = c.addSender(m)
@@ -475,7 +477,7 @@ func (c *importCall) runCommand(ctx context.Context) (outcomes []state.ImportOut
 	if c.request.ValidateOnly || c.readersErr != nil {
 		addsMembers := false
 		err = c.withView(func(v *state.View) (err error) {
-			addsMembers = v.ImportAddsMembers(c.command)
+			addsMembers = v.ImportAddsMembers(c.command, len(c.request.OtherMembers) > 0)
 			outcomes, err = v.CheckImport(c.command)
 			return err
 		})

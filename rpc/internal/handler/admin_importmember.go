@@ -72,7 +72,7 @@ func (c *importCall) findReaders(ctx context.Context) (room state.Room, readers 
 		var isNew bool
 		room, isNew, err = v.ImportRoom(c.command)
 		c.response.NewRoom = isNew && c.request.ValidateOnly && len(c.request.Users) == 0
-		showsHistory := len(c.request.Members) > 0 && room.LastSeq > 0
+		showsHistory := len(c.request.Members)+len(c.request.OtherMembers) > 0 && room.LastSeq > 0
 		if err != nil || (len(c.request.Messages) == 0 && !showsHistory) {
 			return err
 		}

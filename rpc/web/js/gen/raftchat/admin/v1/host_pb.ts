@@ -583,7 +583,8 @@ export type ImportMessagesRequest = Message<"raftchat.admin.v1.ImportMessagesReq
 
   /**
    * The members that other requests add, if their display names do not fit into
-   * one request. They do not join through this request.
+   * one request. Listing a user here adds nobody. List the users of memberships
+   * here too, if the check of members shall also protect the history from them.
    *
    * @generated from field: repeated string other_members = 19;
    */
