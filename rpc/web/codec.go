@@ -73,8 +73,9 @@ func (c codec) MarshalAppend(to []byte, m any) ([]byte, error) {
 		return c.marshalQueued(to, m.(proto.Message))
 	}
 
+	// A shared frame is encoded only once, and its whole crowd would wait for a turn.
 	data, err := httpcall.Encode(m.(proto.Message), c.format, func(m proto.Message) ([]byte, error) {
-		return c.marshalQueued(nil, m)
+		return c.marshal(nil, m)
 	})
 	return append(to, data...), err // connect reuses the memory of the result
 }

@@ -10,7 +10,10 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
+
 	"example.com/chat/rpc/chatpb"
+	"example.com/chat/rpc/internal/httpcall"
 )
 
 // TestCodingQueue: only the work for large messages waits in the fair queue.
@@ -32,16 +35,8 @@ func TestCodingQueue(t *testing.T) {
 
 	for name, work := range works {
 		synctest.Test(t, func(t *testing.T) {
-			turns := newCodingQueue()
 			end := time.Now().Add(time.Second)
-			for range runtime.GOMAXPROCS(0) {
-				//nolint:errcheck // The call only occupies a turn.
-				go turns.do(context.Background(), maxSmallSize+1, func() error {
-					time.Sleep(time.Until(end))
-					return nil
-				})
-			}
-			synctest.Wait()
+			turns := newBusyQueue(end)
 
 			for _, size := range []int{100, 2 * maxSmallSize} {
 				err := work(turns, strings.Repeat("x", size))
@@ -52,4 +47,35 @@ func TestCodingQueue(t *testing.T) {
 			}
 		})
 	}
+}
+
+// TestCodingQueue_SharedFrame: a crowd does not wait behind the large messages of
+// single callers.
+func TestCodingQueue_SharedFrame(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		start := time.Now()
+		turns := newBusyQueue(start.Add(time.Second))
+		shared := httpcall.Share(&chatpb.SubscribeResponse{Cursor: strings.Repeat("x", 2*maxSmallSize)})
+
+		_, err := newProtoCodec(turns).Marshal(&message{value: shared.Frame})
+		assert.NoError(t, err)
+		assert.Zero(t, time.Since(start))
+
+		runtime.KeepAlive(shared)
+		time.Sleep(time.Second)
+	})
+}
+
+// newBusyQueue returns a queue that has no free turn until end.
+func newBusyQueue(end time.Time) codingQueue {
+	turns := newCodingQueue()
+	for range runtime.GOMAXPROCS(0) {
+		//nolint:errcheck // The call only occupies a turn.
+		go turns.do(context.Background(), maxSmallSize+1, func() error {
+			time.Sleep(time.Until(end))
+			return nil
+		})
+	}
+	synctest.Wait()
+	return turns
 }

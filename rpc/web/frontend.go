@@ -66,7 +66,6 @@ func addFrontend(mux *http.ServeMux, configure func(*http.Request) Page) {
 
 	mux.HandleFunc("GET /session.json", func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
-		w.Header().Set("Cache-Control", "no-store")
 		_ = json.NewEncoder(w).Encode(configure(r)) // fails if the client has disconnected
 	})
 
@@ -107,7 +106,6 @@ func serveChunk(w http.ResponseWriter, r *http.Request) {
 	attempt, _ := strconv.ParseUint(r.URL.Query().Get("attempt"), 10, 8) // zero at first
 	_, err := fs.Stat(moduleFiles, path.Join("ui", r.PathValue("chunk")))
 	if err != nil && attempt < maxRedirects {
-		w.Header().Set("Cache-Control", "no-store")
 		w.Header().Set("Location", "?attempt="+strconv.FormatUint(attempt+1, 10))
 		w.WriteHeader(http.StatusTemporaryRedirect)
 		return

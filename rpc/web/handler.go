@@ -230,7 +230,6 @@ func rejectUnknownPath(w http.ResponseWriter, r *http.Request) {
 // serveReady responds to the health check of a load balancer. The route is
 // public, so it omits the reason, which can name the addresses of nodes.
 func (s *serviceMux) serveReady(w http.ResponseWriter, _ *http.Request) {
-	w.Header().Set("Cache-Control", "no-store")
 	if s.options.Ready() != nil {
 		http.Error(w, "not ready; Node.Ready and Node.Status have the reason", http.StatusServiceUnavailable)
 		return

@@ -114,7 +114,6 @@ func writeStatus(w http.ResponseWriter, r *http.Request, err error) {
 	// The writer chooses a protocol by the Content-Type, which is that of a
 	// file here.
 	plain := &http.Request{Method: r.Method, URL: r.URL}
-	w.Header().Set("Cache-Control", "no-store")
 	_ = connect.NewErrorWriter().Write(w, plain, convertError(err)) // fails if the caller has disconnected
 }
 
