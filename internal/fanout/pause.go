@@ -106,7 +106,7 @@ func (h *Hub) endRound(room uint64, normalPause time.Duration) {
 	defer h.mu.Unlock()
 
 	h.slowdown.endRound(time.Now())
-	end := h.pauses[room].start.Add(h.slowdown.stretch(normalPause))
+	end := h.pauses[room].start.Add(h.slowdown.pauseLength(normalPause))
 	time.AfterFunc(time.Until(end), func() { h.endPause(room) })
 }
 

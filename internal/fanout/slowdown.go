@@ -97,10 +97,10 @@ func (w *window) neededFactor(length time.Duration) float64 {
 	return 1
 }
 
-// stretch returns the length of a pause. A slowed pause has jitter, because the
-// rounds of all rooms end together on an overloaded node. They would otherwise go
-// on as one long burst.
-func (s *slowdown) stretch(normal time.Duration) time.Duration {
+// pauseLength returns the length of a pause. A slowed pause has jitter, because
+// the rounds of all rooms end together on an overloaded node. They would otherwise
+// go on as one long burst.
+func (s *slowdown) pauseLength(normal time.Duration) time.Duration {
 	wanted := time.Duration(float64(normal) * s.factor)
 	needed := time.Duration(float64(wanted) * slowedShare / fullShare)
 	slowed := min(wanted, max(needed, maxPause), maxSlowedPause)

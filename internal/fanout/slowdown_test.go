@@ -1,6 +1,7 @@
 package fanout
 
 import (
+	"slices"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -184,6 +185,26 @@ func TestSlowdown_Overload(t *testing.T) {
 			})
 		})
 	}
+}
+
+// TestSlowdown_Jitter: slowed pauses differ, and normal pauses do not.
+func TestSlowdown_Jitter(t *testing.T) {
+	const normal = 50 * time.Millisecond
+	lengths := func(factor float64) []time.Duration {
+		s := slowdown{factor: factor}
+		var all []time.Duration
+		for range 1000 {
+			all = append(all, s.pauseLength(normal))
+		}
+		slices.Sort(all)
+		return slices.Compact(all)
+	}
+
+	assert.Equal(t, []time.Duration{normal}, lengths(1))
+
+	slowed := lengths(5)
+	assert.True(t, slowed[0] >= 4*normal && slices.Max(slowed) <= 5*normal, "from %v to %v", slowed[0], slices.Max(slowed))
+	assert.True(t, slices.Max(slowed)-slowed[0] > normal/2, "the jitter is too small")
 }
 
 // TestSlowdown_Limit: events wait for one pause and one round, however slow the
