@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"os"
 	"path/filepath"
 	"strings"
@@ -194,4 +195,24 @@ func TestRun_StatusHasToken(t *testing.T) {
 		_, out, errs := runOnce(t, "", append([]string{"--servers", addr}, command...)...)
 		assert.Contains(t, out, addr+"  applied ", "%s: %s", command, errs)
 	}
+}
+
+// TestStatus_WithoutTLS: a node that must not get the token is not unreachable.
+func TestStatus_WithoutTLS(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := chattest.New(t, 1)
+		u := newTestUser(t, c)
+		u.token = client.WithToken("secret")
+		u.dialOptions = []client.Option{client.WithDialer(func(ctx context.Context, _ string) (net.Conn, error) {
+			return c.Dialer("client")(ctx, c.Nodes[0].Addr)
+		})}
+
+		const otherMachine = "203.0.113.9:8443"
+		_, err := u.dial(t.Context(), otherMachine)
+		assert.IsError(t, err, client.ErrTLSRequired)
+
+		status, err := u.requestStatus(t.Context(), otherMachine)
+		assert.NoError(t, err)
+		assert.Equal(t, c.Nodes[0].Name, status.NodeID)
+	})
 }
