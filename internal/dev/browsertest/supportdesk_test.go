@@ -387,7 +387,8 @@ func openHelp(ctx context.Context, node *chat.Node, user string) error {
 // signUp makes a visitor a full user, who keeps the ID and the rooms. The
 // visitor's cookie no longer opens the chat.
 func signUp(ctx context.Context, node *chat.Node, id, name string) error {
-	err := node.Admin().EnsureUser(ctx, admin.User{ID: id, DisplayName: name})
+	// The visitor may never have opened the chat.
+	err := node.Admin().EnsureUser(ctx, admin.User{ID: id})
 	if err != nil {
 		return err
 	}
@@ -396,7 +397,12 @@ func signUp(ctx context.Context, node *chat.Node, id, name string) error {
 		User: id,
 		Kind: chatpb.AccountKind_ACCOUNT_KIND_PERSON,
 	})
-	return err
+	if err != nil {
+		return err
+	}
+
+	// Until now, a page with the cookie could store the visitor's name again.
+	return node.Admin().EnsureUser(ctx, admin.User{ID: id, DisplayName: name})
 }
 
 // takeOverHelp locks a visitor's cookie out, and gives the visitor's room to a
