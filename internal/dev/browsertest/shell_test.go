@@ -81,7 +81,9 @@ func TestDemo(t *testing.T) {
 	clients.enter(t)
 	tab := openURL(t, "visitor", demoURL(t)+"/", pageOptions{})
 	const inBoth = `frames.length === 2 && [0, 1].every((i) => frames[i].$find && ((w) => %s)(frames[i]))`
-	tab.waitFor(inBoth, `["table", "chat-code", ".quote", ".reactions", ".replies"].every((s) => w.$(s))`)
+	for _, part := range []string{".row", "table", "chat-code", ".quote", ".reactions", ".replies"} {
+		tab.waitFor(inBoth, "w.$("+quote(part)+")")
+	}
 	tab.waitFor(inBoth, `(w.$("chat-attachments")?.scrollIntoView(), w.$("chat-attachments img")?.naturalWidth === 640)`)
 
 	tab.sees("#kill:enabled", "")
