@@ -155,7 +155,7 @@ func TestTraffic_SecondStart(t *testing.T) {
 		assert.NoError(t, err)
 		tr.startOutage()
 		if _, err = tr.waitForReceipt(t.Context()); err == nil {
-			err = tr.finish(t.Context(), switchTimeout)
+			err = tr.finish(t.Context())
 		}
 		tr.close()
 		if c := tr.currentCounts(); err != nil || c.Delivered == 0 || c.Delivered != c.Acknowledged {

@@ -29,8 +29,6 @@ import (
 const (
 	// updateInterval is the longest time between two checks of the nodes.
 	updateInterval = 100 * time.Millisecond
-	// deliveryTimeout limits the wait for the last messages at the end.
-	deliveryTimeout = 5 * time.Second
 	// maxChatTexts is the number of typed messages that can wait for a leader.
 	maxChatTexts = 100
 
@@ -230,14 +228,18 @@ func (d *demo) execute(ctx context.Context, command, text string) {
 
 // finish reports the final counts, and returns the faults of the traffic.
 func (d *demo) finish(ctx context.Context) error {
-	// A subscription needs longer than deliveryTimeout to leave a paused node,
-	// so its messages would count as lost.
+	d.traffic.cancelSends() // there may be no leader that responds
+
+	// Without a quorum, the listener could not receive the last messages, and they
+	// would count as lost.
 	for _, n := range d.nodes {
 		_ = n.resume() // fails if the process has exited
+		if !n.isRunning() {
+			_ = n.start() // after a failure, the check names the missing messages
+		}
 	}
 
-	d.traffic.cancelSends() // there may be no leader that responds
-	err := d.traffic.finish(ctx, deliveryTimeout)
+	err := d.traffic.finish(ctx)
 	d.report(event{Kind: "end"}, "stopping: %v", d.traffic.currentCounts())
 	if err != nil {
 		return fmt.Errorf("%w\nthe logs are in %s", err, d.cluster.dir)

@@ -232,7 +232,7 @@ func voterIDs(s cluster.Status) string {
 // on all nodes, and with those that the subscriber has received.
 func (c *changingCluster) checkMessages() {
 	c.t.Helper()
-	if err := c.messages.finish(c.ctx, switchTimeout, c.nodes...); err != nil {
+	if err := c.messages.finish(c.ctx, c.nodes...); err != nil {
 		c.t.Error(err)
 	}
 	if c.failure != nil || c.longestSend > maxSendTime {

@@ -117,7 +117,7 @@ func KillLeaders(ctx context.Context, out io.Writer, port, kills int) (r Report,
 	if err := sleep(ctx, trafficTime); err != nil {
 		return r, err
 	}
-	err = messages.finish(ctx, switchTimeout, p.nodes...)
+	err = messages.finish(ctx, p.nodes...)
 	c := messages.currentCounts()
 	r.Sent = c.Sent
 	r.Acked = c.Acknowledged

@@ -213,10 +213,10 @@ func (t *traffic) currentCounts() counts {
 }
 
 // finish stops the senders, waits for the results of their last messages, and
-// gives the listener the time timeout to receive the missing messages. It also
+// gives the listener switchTimeout to receive the missing messages. It also
 // checks the history of the room on each of the nodes. The error describes
 // lost, duplicated and misplaced messages.
-func (t *traffic) finish(ctx context.Context, timeout time.Duration, nodes ...*nodeProcess) error {
+func (t *traffic) finish(ctx context.Context, nodes ...*nodeProcess) error {
 	defer context.AfterFunc(ctx, t.cancelSends)()
 	close(t.stopped)
 	t.sending.Wait()
@@ -232,7 +232,7 @@ func (t *traffic) finish(ctx context.Context, timeout time.Duration, nodes ...*n
 		last = max(last, uint64(len(history)))
 	}
 
-	deliveryCtx, cancel := context.WithTimeout(ctx, timeout)
+	deliveryCtx, cancel := context.WithTimeout(ctx, switchTimeout)
 	defer cancel()
 	// After the timeout, the checker counts the missing messages.
 	_ = waitUntil(deliveryCtx, func() bool {
