@@ -12,6 +12,10 @@ import (
 
 // TestExpectTests gives .ci/expect-tests the output of go test and of gotestsum.
 func TestExpectTests(t *testing.T) {
+	if _, err := exec.LookPath("sh"); err != nil {
+		t.Skip("this test checks a shell script, and sh is not in the PATH")
+	}
+
 	const (
 		passed  = "ok  \texample/a\t0.1s\n"
 		noneRun = "ok  \texample/b\t0.1s [no tests to run]\n"
