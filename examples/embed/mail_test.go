@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"context"
 	"errors"
-	"net"
 	"os"
 	"os/exec"
 	"strings"
@@ -16,6 +15,7 @@ import (
 
 	"example.com/chat"
 	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/internal/dev/testport"
 	"example.com/chat/rpc/admin"
 	"example.com/chat/rpc/chattest"
 	"example.com/chat/rpc/client"
@@ -89,10 +89,9 @@ func TestMail_SMTP(t *testing.T) {
 		t.Skip("needs aiosmtpd; set CHAT_DEPLOY=required")
 	}
 
-	l := must(net.Listen("tcp", "127.0.0.1:0"))
-	assert.NoError(t, l.Close())
+	addr := testport.Addr(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
-	server := exec.CommandContext(ctx, "aiosmtpd", "--nosetuid", "--listen", l.Addr().String())
+	server := exec.CommandContext(ctx, "aiosmtpd", "--nosetuid", "--listen", addr)
 	server.Env = append(os.Environ(), "PYTHONUNBUFFERED=1")
 	server.Stderr = t.Output()
 	lines := bufio.NewScanner(must(server.StdoutPipe()))
@@ -102,7 +101,7 @@ func TestMail_SMTP(t *testing.T) {
 		_ = server.Wait() // reports the signal
 	}()
 
-	t.Setenv("SHOP_SMTP_URL", "smtp://"+l.Addr().String())
+	t.Setenv("SHOP_SMTP_URL", "smtp://"+addr)
 	t.Setenv("SHOP_MAIL_DELAY", "10s")
 	startMailScene(t, must(newMailer()))
 

@@ -11,11 +11,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/alecthomas/assert/v2"
-
 	"example.com/chat/examples/internal/config"
-	"example.com/chat/examples/standalone/internal/demo"
 	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/internal/dev/testport"
 	"example.com/chat/rpc/adminpb"
 	"example.com/chat/rpc/client"
 )
@@ -71,10 +69,9 @@ func (t *adminTest) must(_ any, err error) {
 func TestAdmin(t *testing.T) {
 	heavy.OrRace(t)
 	t.Parallel()
-	ports, err := demo.FreePorts(randomPort(), 1)
-	assert.NoError(t, err)
-	a := &adminTest{T: t, addr: fmt.Sprint("localhost:", ports[0]), dir: t.TempDir(), succeeded: map[string]bool{}}
-	startNodeProcess(t, io.Discard, "--id", "one", "--port", fmt.Sprint(ports[0]), "--data-dir", filepath.Join(a.dir, "one"), "--push", "mailto:a@example.com")
+	port := testport.One(t)
+	a := &adminTest{T: t, addr: "localhost:" + port, dir: t.TempDir(), succeeded: map[string]bool{}}
+	startNodeProcess(t, io.Discard, "--id", "one", "--port", port, "--data-dir", filepath.Join(a.dir, "one"), "--push", "mailto:a@example.com")
 	alice := dial(t, a.addr)
 	a.must(alice.Register(t.Context(), "alice", "correct horse"))
 

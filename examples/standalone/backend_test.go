@@ -15,9 +15,9 @@ import (
 	"go.uber.org/zap"
 
 	"example.com/chat"
-	"example.com/chat/examples/standalone/internal/demo"
 	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/dev/must"
+	"example.com/chat/internal/dev/testport"
 )
 
 const backendSecret = "AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA" // also valid in base64
@@ -72,9 +72,9 @@ func TestBackendFlags(t *testing.T) {
 // nobody register.
 func TestBackend_LostSettings(t *testing.T) {
 	heavy.Only(t)
-	port := must.Get(demo.FreePorts(randomPort(), 1))[0]
-	addr := fmt.Sprint("localhost:", port)
-	args := []string{"--id", "a", "--port", fmt.Sprint(port), "--data-dir", filepath.Join(t.TempDir(), "a")}
+	port := testport.One(t)
+	addr := "localhost:" + port
+	args := []string{"--id", "a", "--port", port, "--data-dir", filepath.Join(t.TempDir(), "a")}
 
 	node := startProcessWithEnv(t, io.Discard, []string{"CHAT_JWT_SECRET=" + backendSecret}, args...)
 	c := dial(t, addr)

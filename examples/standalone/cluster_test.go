@@ -27,10 +27,10 @@ import (
 
 	"example.com/chat/examples/internal/cli"
 	"example.com/chat/examples/internal/config"
-	"example.com/chat/examples/standalone/internal/demo"
 	"example.com/chat/fsm/bucket"
 	"example.com/chat/internal/base/wait"
 	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/internal/dev/testport"
 )
 
 // writeCertificate writes a certificate for localhost and its key to files.
@@ -93,8 +93,7 @@ func (c *toolCluster) want(text string, args ...string) {
 func TestTools_Cluster(t *testing.T) {
 	heavy.Only(t)
 	t.Parallel()
-	ports, err := demo.FreePorts(randomPort(), 4)
-	assert.NoError(t, err)
+	ports := testport.Successive(t, 4)
 	dir := t.TempDir()
 	cert := filepath.Join(dir, "cert.pem")
 	key := filepath.Join(dir, "key.pem")
@@ -318,8 +317,7 @@ func TestTools_SplitBrain(t *testing.T) {
 	heavy.Only(t)
 	ctx, cancel := context.WithTimeout(t.Context(), waitTimeout)
 	defer cancel()
-	ports, err := demo.FreePorts(randomPort(), 2)
-	assert.NoError(t, err)
+	ports := testport.Successive(t, 2)
 	dir := t.TempDir()
 
 	start := func(id string, port int, args ...string) *exec.Cmd {

@@ -197,7 +197,7 @@ func runWithoutInput(t *testing.T, asJSON bool) string {
 	out, in := io.Pipe()
 	done := make(chan error)
 	go func() {
-		o := demo.Options{Nodes: 1, Port: randomPort() + 1, JSON: asJSON, DataDir: filepath.Join(t.TempDir(), "kept")}
+		o := demo.Options{Nodes: 1, Port: reserveDemoPorts(t), JSON: asJSON, DataDir: filepath.Join(t.TempDir(), "kept")}
 		err := demo.Run(ctx, o, strings.NewReader(""), in)
 		_ = in.Close() // never fails
 		done <- err

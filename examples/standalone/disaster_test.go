@@ -19,9 +19,9 @@ import (
 	"time"
 
 	"example.com/chat/examples/internal/config"
-	"example.com/chat/examples/standalone/internal/demo"
 	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/dev/s3test"
+	"example.com/chat/internal/dev/testport"
 	"example.com/chat/rpc/client"
 )
 
@@ -60,8 +60,7 @@ func runDisaster(t *testing.T, s3 *s3test.Server) {
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
 	d := &disaster{T: t, ctx: ctx, dir: t.TempDir(), bucket: s3.URL("prod")}
-	ports, err := demo.FreePorts(randomPort(), 5)
-	d.must(err)
+	ports := testport.Successive(t, 5)
 	for _, port := range ports[:3] {
 		d.addrs = append(d.addrs, fmt.Sprint("localhost:", port))
 	}
@@ -73,7 +72,7 @@ func runDisaster(t *testing.T, s3 *s3test.Server) {
 	d.until("the cluster is ready", d.isReady)
 
 	alice := d.dial(d.addrs...)
-	_, err = alice.Register(ctx, "alice", disasterPassword)
+	_, err := alice.Register(ctx, "alice", disasterPassword)
 	d.must(err)
 	_, err = alice.Login(ctx, "alice", disasterPassword)
 	d.must(err)

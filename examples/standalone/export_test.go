@@ -1,7 +1,6 @@
 package main
 
 import (
-	"fmt"
 	"io"
 	"io/fs"
 	"os"
@@ -13,9 +12,9 @@ import (
 
 	"github.com/alecthomas/assert/v2"
 
-	"example.com/chat/examples/standalone/internal/demo"
 	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/dev/must"
+	"example.com/chat/internal/dev/testport"
 )
 
 // exportedLines has two tenants. Its texts have what could break a loader of SQL.
@@ -85,7 +84,7 @@ func corruptFile(t *testing.T, bucket, content string) {
 // startAdminTest starts a single node, and waits until it has formed its cluster.
 func startAdminTest(t *testing.T) *adminTest {
 	t.Helper()
-	port := fmt.Sprint(must.Get(demo.FreePorts(randomPort(), 1))[0])
+	port := testport.One(t)
 	a := &adminTest{T: t, addr: "localhost:" + port, dir: t.TempDir(), succeeded: map[string]bool{}}
 	startNodeProcess(t, io.Discard, "--id", "one", "--port", port, "--data-dir", filepath.Join(a.dir, "one"),
 		"--bucket", filepath.Join(a.dir, "bucket"))

@@ -10,7 +10,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -20,9 +19,9 @@ import (
 	"golang.org/x/sys/unix"
 
 	"example.com/chat/examples/internal/config"
-	"example.com/chat/examples/standalone/internal/demo"
 	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/dev/must"
+	"example.com/chat/internal/dev/testport"
 	"example.com/chat/membership/cluster"
 	"example.com/chat/rpc/admin"
 	"example.com/chat/rpc/adminpb"
@@ -74,7 +73,7 @@ func TestRun_ReadOnly(t *testing.T) {
 
 	data := filepath.Join(dir, "data")
 	for _, args := range [][]string{
-		{"--id", "a", "--port", strconv.Itoa(randomPort()), "--data-dir", data},
+		{"--id", "a", "--port", testport.One(t), "--data-dir", data},
 		{"--nodes", "1", "--data-dir", data},
 	} {
 		code, out := runProgram(t, args...)
@@ -108,10 +107,9 @@ func TestRun_Full(t *testing.T) {
 	heavy.OrRace(t)
 	const advice = "free some space there, and retry this command"
 	dir := mountSmallDisk(t, "160m") // the node rejects messages below 64 MiB
-	ports, err := demo.FreePorts(randomPort(), 1)
-	assert.NoError(t, err)
-	addr := "localhost:" + strconv.Itoa(ports[0])
-	node := []string{"--id", "a", "--port", strconv.Itoa(ports[0]), "--data-dir", filepath.Join(dir, "data")}
+	port := testport.One(t)
+	addr := "localhost:" + port
+	node := []string{"--id", "a", "--port", port, "--data-dir", filepath.Join(dir, "data")}
 
 	fill := filepath.Join(dir, "fill")
 	fillDisk(t, fill, 0)
@@ -201,14 +199,12 @@ func TestRun_Full(t *testing.T) {
 // does not prevent the shutdown of a node.
 func TestRunNode_IdleConnection(t *testing.T) {
 	heavy.Only(t) // it waits for the timeout of the handshake
-	ports, err := demo.FreePorts(randomPort(), 1)
-	assert.NoError(t, err)
+	port := testport.One(t)
 
 	ctx, interrupt := context.WithCancel(t.Context())
 	defer interrupt()
 	out, in := io.Pipe()
 	done := make(chan error, 1)
-	port := strconv.Itoa(ports[0])
 	go func() {
 		err := run(ctx, []string{"--id", "a", "--port", port, "--data-dir", t.TempDir()}, strings.NewReader(""), in, t.Output())
 		_ = in.Close() // never fails

@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math/rand/v2"
 	"net"
 	"os"
 	"os/exec"
@@ -30,6 +29,7 @@ import (
 	"example.com/chat/examples/internal/config"
 	"example.com/chat/examples/standalone/internal/demo"
 	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/internal/dev/testport"
 )
 
 // waitTimeout ends a wait for a process that hangs. With the race detector on a
@@ -50,9 +50,9 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// randomPort returns the first port to try for a test, so that tests rarely try
-// the same ports.
-func randomPort() int { return 10_000 + 10*rand.IntN(2000) }
+// reserveDemoPorts returns the port for a demo with one node. Its page has the
+// port before.
+func reserveDemoPorts(t *testing.T) int { return testport.Successive(t, 2)[1] }
 
 // TestKill9 kills the leader with SIGKILL and restarts it, while four clients
 // send messages. Every node must have every acknowledged message once, and in
@@ -61,7 +61,7 @@ func TestKill9(t *testing.T) {
 	heavy.OrRace(t)
 	ctx, cancel := context.WithTimeout(t.Context(), waitTimeout)
 	defer cancel()
-	r, err := demo.KillLeaders(ctx, t.Output(), randomPort(), heavy.Choose(1, 3))
+	r, err := demo.KillLeaders(ctx, t.Output(), testport.Successive(t, demo.DefaultNodes)[0], heavy.Choose(1, 3))
 	assert.NoError(t, err)
 	if r.Acked < 10 || r.Delivered < r.Acked || r.Lost != 0 || r.Duplicated != 0 {
 		t.Errorf("got %+v", r)
@@ -181,9 +181,7 @@ func TestRun_Rejects(t *testing.T) {
 	newDir := filepath.Join(t.TempDir(), "own")
 	certificate := filepath.Join(t.TempDir(), "cert.pem")
 	writeCertificate(t, certificate, certificate+".key")
-	ports, err := demo.FreePorts(randomPort(), 1)
-	assert.NoError(t, err)
-	port := strconv.Itoa(ports[0])
+	port := testport.One(t)
 
 	for name, tt := range map[string]struct {
 		args  []string
@@ -255,9 +253,8 @@ func TestRun_Rejects(t *testing.T) {
 func TestRunNode_Listen(t *testing.T) {
 	heavy.Only(t)
 	t.Parallel()
-	ports, err := demo.FreePorts(randomPort(), 1)
-	assert.NoError(t, err)
-	local := fmt.Sprintf("localhost:%d", ports[0])
+	port := testport.One(t)
+	local := "localhost:" + port
 
 	ready := make(chan struct{})
 	startNodeProcess(t, &wordTrigger{word: "is ready", do: func() { close(ready) }},

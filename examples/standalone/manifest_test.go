@@ -18,8 +18,8 @@ import (
 	"github.com/alecthomas/assert/v2"
 
 	"example.com/chat/examples/internal/config"
-	"example.com/chat/examples/standalone/internal/demo"
 	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/internal/dev/testport"
 )
 
 // podCluster runs the pods of deploy/chat.yaml as processes with the arguments
@@ -57,8 +57,7 @@ func newPodCluster(t *testing.T, pods int) *podCluster {
 		t.Fatalf("arguments %q, variables %q, probes %q", c.args, c.env, c.probes)
 	}
 
-	ports, err := demo.FreePorts(randomPort(), 2*pods)
-	assert.NoError(t, err)
+	ports := testport.Successive(t, 2*pods)
 	c.ports = ports[:pods]
 	c.metricsPorts = ports[pods:]
 	assert.NoError(t, config.CreateSecret(filepath.Join(c.dir, "cluster")))

@@ -14,8 +14,8 @@ import (
 	"github.com/alecthomas/assert/v2"
 
 	"example.com/chat/examples/internal/config"
-	"example.com/chat/examples/standalone/internal/demo"
 	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/internal/dev/testport"
 )
 
 // findInFile returns the first group of the first match in a file of deploy.
@@ -36,8 +36,7 @@ func findInFile(t *testing.T, name, pattern string) string {
 func TestService(t *testing.T) {
 	heavy.Only(t)
 	t.Parallel()
-	ports, err := demo.FreePorts(randomPort(), 3)
-	assert.NoError(t, err)
+	ports := testport.Successive(t, 3)
 	dir := t.TempDir()
 	pairs := []string{"/etc/chat", dir, "%S", dir, "%d", dir}
 	for i, port := range ports {

@@ -9,7 +9,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
-	"strconv"
 	"strings"
 	"testing"
 
@@ -17,8 +16,8 @@ import (
 
 	"example.com/chat/examples/internal/cli"
 	"example.com/chat/examples/internal/config"
-	"example.com/chat/examples/standalone/internal/demo"
 	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/internal/dev/testport"
 	"example.com/chat/rpc/client"
 )
 
@@ -77,10 +76,8 @@ func dial(t *testing.T, addr string) *client.Client {
 func TestTakeBucket_Replaced(t *testing.T) {
 	heavy.Only(t)
 	t.Parallel()
-	ports, err := demo.FreePorts(randomPort(), 1)
-	assert.NoError(t, err)
+	port := testport.One(t)
 	dir := t.TempDir()
-	port := strconv.Itoa(ports[0])
 	files := t.TempDir()
 	tool := func(args ...string) (code int, out string) {
 		return runProgram(t, append(args, "--servers", "localhost:"+port, "--secret-file", filepath.Join(dir, config.SecretName))...)
@@ -119,14 +116,12 @@ func TestTakeBucket_Replaced(t *testing.T) {
 func TestTools(t *testing.T) {
 	heavy.OrRace(t)
 	t.Parallel()
-	ports, err := demo.FreePorts(randomPort(), 1)
-	assert.NoError(t, err)
-	port := ports[0]
-	addr := "localhost:" + strconv.Itoa(port)
+	port := testport.One(t)
+	addr := "localhost:" + port
 	dir := t.TempDir()
 	data := filepath.Join(dir, "data")
 	backup := filepath.Join(dir, "backup")
-	node := []string{"--id", "one", "--port", strconv.Itoa(port), "--data-dir", data}
+	node := []string{"--id", "one", "--port", port, "--data-dir", data}
 	want := func(code int, text string, args ...string) {
 		t.Helper()
 		got, out := runProgram(t, args...)
@@ -198,8 +193,8 @@ func TestTools(t *testing.T) {
 	_ = running.Wait()
 
 	node[5] = filepath.Join(dir, "restored")
-	want(0, "of a new cluster", "restore", "--from", backup, "--id", "one", "--port", strconv.Itoa(port), "--data-dir", node[5])
-	want(1, "not empty", "restore", "--from", backup, "--id", "one", "--port", strconv.Itoa(port), "--data-dir", node[5])
+	want(0, "of a new cluster", "restore", "--from", backup, "--id", "one", "--port", port, "--data-dir", node[5])
+	want(1, "not empty", "restore", "--from", backup, "--id", "one", "--port", port, "--data-dir", node[5])
 	startNodeProcess(t, t.Output(), node...)
 	found("restored")
 

@@ -24,6 +24,7 @@ import (
 	"example.com/chat"
 	"example.com/chat/examples/standalone/internal/demo"
 	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/internal/dev/testport"
 	"example.com/chat/membership/cluster"
 	"example.com/chat/rpc/client"
 )
@@ -59,7 +60,7 @@ func startDemoPage(t *testing.T) (url string, stop func() error) {
 	out, in := io.Pipe()
 	done := make(chan error, 1)
 	go func() {
-		err := demo.Run(ctx, demo.Options{Nodes: 1, Port: randomPort() + 1}, strings.NewReader(""), in)
+		err := demo.Run(ctx, demo.Options{Nodes: 1, Port: reserveDemoPorts(t)}, strings.NewReader(""), in)
 		_ = in.CloseWithError(err) // never fails
 		done <- err
 	}()
@@ -90,7 +91,7 @@ func TestDemo_FirstLine(t *testing.T) {
 	cancel()
 
 	var out strings.Builder
-	assert.NoError(t, demo.Run(ctx, demo.Options{Nodes: 1, Port: randomPort() + 1}, strings.NewReader(""), &out))
+	assert.NoError(t, demo.Run(ctx, demo.Options{Nodes: 1, Port: reserveDemoPorts(t)}, strings.NewReader(""), &out))
 	assert.Contains(t, out.String(), "starting the nodes")
 }
 
@@ -200,8 +201,7 @@ func TestDemoPage(t *testing.T) {
 func TestRunNode_Web(t *testing.T) {
 	heavy.OrRace(t)
 	t.Parallel()
-	ports, err := demo.FreePorts(randomPort(), 2)
-	assert.NoError(t, err)
+	ports := testport.Successive(t, 2)
 	port := strconv.Itoa(ports[0])
 	metrics := "localhost:" + strconv.Itoa(ports[1])
 
@@ -388,13 +388,11 @@ func TestAwaitsVote(t *testing.T) {
 func TestRunNode_GRPCOfProxy(t *testing.T) {
 	heavy.Only(t)
 	t.Parallel()
-	ports, err := demo.FreePorts(randomPort(), 1)
-	assert.NoError(t, err)
+	port := testport.One(t)
 	dir := t.TempDir()
 	cert := filepath.Join(dir, "cert.pem")
 	key := filepath.Join(dir, "key.pem")
 	writeCertificate(t, cert, key)
-	port := strconv.Itoa(ports[0])
 	startNodeProcess(t, t.Output(), "--id", "a", "--port", port, "--data-dir", filepath.Join(dir, "a"), "--tls-ca", cert, "--tls-cert", cert, "--tls-key", key)
 
 	ctx, cancel := context.WithTimeout(t.Context(), waitTimeout)

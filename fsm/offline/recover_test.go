@@ -18,6 +18,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"example.com/chat/fsm/internal/datadir"
+	"example.com/chat/internal/dev/testport"
 	"example.com/chat/internal/peer/nodeinfo"
 	"example.com/chat/internal/state"
 )
@@ -45,7 +46,7 @@ func newStoppedNode(t *testing.T, removed bool, others ...raft.Server) (dir, ser
 // listen returns an address that accepts connections until stop is called.
 func listen(t *testing.T) (addr raft.ServerAddress, stop func()) {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	l, err := net.Listen("tcp", testport.Addr(t))
 	assert.NoError(t, err)
 	t.Cleanup(func() { _ = l.Close() }) // may be closed already
 	return raft.ServerAddress(l.Addr().String()), func() { _ = l.Close() }

@@ -27,6 +27,7 @@ import (
 	"example.com/chat/internal/dev/loopdisk"
 	"example.com/chat/internal/dev/must"
 	"example.com/chat/internal/dev/s3test"
+	"example.com/chat/internal/dev/testport"
 	"example.com/chat/membership/cluster"
 	"example.com/chat/rpc/admin"
 	"example.com/chat/rpc/client"
@@ -112,8 +113,8 @@ func (s *soak) startCluster() (spare *process) {
 	receiver := httptest.NewServer(s.newWebhookReceiver())
 	s.Cleanup(receiver.Close)
 	var addresses []string
-	for _, port := range s3test.FreePorts(4) {
-		addresses = append(addresses, "127.0.0.1:"+port)
+	for range 4 {
+		addresses = append(addresses, testport.Addr(s))
 	}
 	s.addresses = addresses[:3]
 

@@ -7,13 +7,15 @@ import (
 	"testing"
 
 	"github.com/alecthomas/assert/v2"
+
+	"example.com/chat/internal/dev/testport"
 )
 
 // TestIs_Sockets provokes real errors, whose codes differ between systems.
 func TestIs_Sockets(t *testing.T) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	addr := testport.Addr(t)
+	l, err := net.Listen("tcp", addr)
 	assert.NoError(t, err)
-	addr := l.Addr().String()
 
 	_, err = net.Listen("tcp", addr)
 	assert.True(t, Is(err, syscall.EADDRINUSE), "%v", err)

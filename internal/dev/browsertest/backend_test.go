@@ -19,6 +19,7 @@ import (
 	"github.com/alecthomas/assert/v2"
 
 	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/internal/dev/testport"
 )
 
 // startServer runs a program for Node.js until stop is called or the test ends.
@@ -77,7 +78,7 @@ func TestBackend(t *testing.T) {
 	})
 	installPackage(t, dir, "express@5.1.0", "jose@6.1.0", "standardwebhooks@1.0.0")
 
-	_, port, _ := net.SplitHostPort(freeAddrs(t, 1)[0])
+	port := testport.One(t)
 	addr := "localhost:" + port
 	args := []string{"--origins", "http://" + addr, "--webhook", "http://" + addr + "/webhook"}
 	env := []string{"PORT=" + port}
@@ -194,7 +195,7 @@ func TestOIDC(t *testing.T) {
 	needBrowser(t) // and with it Node.js
 
 	dir := t.TempDir()
-	addr := freeAddrs(t, 1)[0]
+	addr := testport.Addr(t)
 	writeFiles(t, dir, map[string]string{"package.json": "{}", "provider.mjs": oidcProvider})
 	runCommand(t, dir, "npm", "install", "--no-audit", "--no-fund", "--ignore-scripts", "--prefer-offline", "oidc-provider@8.8.1")
 	stop := startServer(t, dir, addr, nil, "provider.mjs", addr, "old")

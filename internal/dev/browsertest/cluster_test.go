@@ -13,6 +13,8 @@ import (
 	"testing"
 
 	"github.com/alecthomas/assert/v2"
+
+	"example.com/chat/internal/dev/testport"
 )
 
 // cluster is a cluster of three nodes for a test that would disturb the other
@@ -29,7 +31,10 @@ type cluster struct {
 func startCluster(t *testing.T, flags ...string) cluster {
 	t.Helper()
 	dir := t.TempDir()
-	c := cluster{addrs: freeAddrs(t, 3), secretFile: filepath.Join(dir, "secret")}
+	c := cluster{secretFile: filepath.Join(dir, "secret")}
+	for range 3 {
+		c.addrs = append(c.addrs, testport.Addr(t))
+	}
 	c.url = "http://" + c.addrs[0]
 	assert.NoError(t, os.WriteFile(c.secretFile, []byte(rand.Text()+rand.Text()), 0o600))
 
@@ -98,17 +103,6 @@ func (c cluster) site(t *testing.T) testSite {
 		nodes = append(nodes, node{ID: fmt.Sprint("node", i+1), URL: "http://" + addr})
 	}
 	return proxySite(t, nodes)
-}
-
-func freeAddrs(t *testing.T, n int) (addrs []string) {
-	t.Helper()
-	for range n {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		assert.NoError(t, err)
-		defer l.Close() // after the loop, so that the ports differ
-		addrs = append(addrs, l.Addr().String())
-	}
-	return addrs
 }
 
 // register opens an empty page with the client of a new user in the variable

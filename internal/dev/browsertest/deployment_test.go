@@ -23,6 +23,7 @@ import (
 
 	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/dev/s3test"
+	"example.com/chat/internal/dev/testport"
 )
 
 const (
@@ -69,7 +70,7 @@ func startPlatform(t *testing.T, program string, s3 *s3test.Server, hasVolume bo
 	}))
 	t.Cleanup(proxy.Close)
 
-	port := s3test.FreePorts(1)[0]
+	port := testport.One(t)
 	p.env = append(os.Environ(),
 		"AWS_ACCESS_KEY_ID="+s3.AccessKey,
 		"AWS_SECRET_ACCESS_KEY="+s3.SecretKey,

@@ -1,7 +1,6 @@
 package browsertest
 
 import (
-	"net"
 	"os"
 	"path/filepath"
 	"testing"
@@ -10,6 +9,7 @@ import (
 
 	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/dev/must"
+	"example.com/chat/internal/dev/testport"
 )
 
 // TestDevServer: a user logs in and chats through "npm run dev". The scripts
@@ -21,8 +21,8 @@ func TestDevServer(t *testing.T) {
 	ben.send(room, "hello")
 
 	dir := copyFrontend(t)
-	addr := freeAddrs(t, 1)[0]
-	_, port, _ := net.SplitHostPort(addr)
+	port := testport.One(t)
+	addr := "127.0.0.1:" + port
 	startServer(t, dir, addr, []string{"PORT=" + port}, "dev.mjs", ann.site.url)
 
 	tab := openURL(t, ann.name, "http://"+addr+"/chat/", pageOptions{})

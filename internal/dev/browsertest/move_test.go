@@ -25,6 +25,7 @@ import (
 	"github.com/alecthomas/assert/v2"
 
 	"example.com/chat/internal/dev/must"
+	"example.com/chat/internal/dev/testport"
 	"example.com/chat/rpc/admin"
 	"example.com/chat/rpc/adminpb"
 	"example.com/chat/rpc/client"
@@ -56,13 +57,12 @@ func startTenantSite(t *testing.T) (s *tenantSite, a, b tenantCluster) {
 		t.Skip("no haproxy; install it with: apt-get install haproxy")
 	}
 
-	addrs := freeAddrs(t, 3)
-	s = &tenantSite{t: t, dir: t.TempDir(), proxyAddr: addrs[2], tokenSecret: rand.Text() + rand.Text()}
+	s = &tenantSite{t: t, dir: t.TempDir(), proxyAddr: testport.Addr(t), tokenSecret: rand.Text() + rand.Text()}
 	application := httptest.NewServer(s)
 	t.Cleanup(application.Close)
 	s.url = application.URL
-	a = s.startCluster("a", addrs[0])
-	b = s.startCluster("b", addrs[1])
+	a = s.startCluster("a", testport.Addr(t))
+	b = s.startCluster("b", testport.Addr(t))
 
 	pairs := []string{"/etc/chat/tenants.map", "tenants.map", ":443 ssl crt /etc/chat/proxy.pem alpn h2,http/1.1", s.proxyAddr}
 	for i := 1; i <= 3; i++ {

@@ -27,6 +27,7 @@ import (
 	"github.com/alecthomas/assert/v2"
 
 	"example.com/chat"
+	"example.com/chat/internal/dev/testport"
 	"example.com/chat/rpc/admin"
 	"example.com/chat/rpc/client"
 )
@@ -167,11 +168,7 @@ type shops struct {
 func startShops(t *testing.T) *shops {
 	s := &shops{t: t, dir: t.TempDir()}
 	for i := range s.addrs {
-		// Other tests use 127.0.0.1, and could take a port during a restart.
-		l, err := net.Listen("tcp", fmt.Sprintf("127.0.24.%d:0", i+1))
-		assert.NoError(t, err)
-		s.addrs[i] = l.Addr().String()
-		_ = l.Close()
+		s.addrs[i] = testport.Addr(t)
 	}
 
 	for i := range s.addrs {

@@ -8,8 +8,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"math/rand/v2"
-	"net"
 	"net/http"
 	"os"
 	"os/exec"
@@ -21,6 +19,8 @@ import (
 	"time"
 
 	"github.com/alecthomas/assert/v2"
+
+	"example.com/chat/internal/dev/testport"
 )
 
 const (
@@ -54,7 +54,7 @@ func buildProgram(t *testing.T) string {
 // deploy starts the nodes and the proxy, and waits until the proxy serves them.
 func deploy(t *testing.T, program string, p proxy) *deployment {
 	t.Helper()
-	port := freePort(t)
+	port := testport.One(t)
 	d := &deployment{t: t, program: program, dir: t.TempDir(), addr: "localhost:" + port}
 	pairs := []string{
 		"/etc/chat/", d.dir + "/", "/etc/ssl/certs/ca-certificates.crt", "proxy.pem", "10.0.0.1", "127.0.0.1",
@@ -62,7 +62,7 @@ func deploy(t *testing.T, program string, p proxy) *deployment {
 		":443", "127.0.0.1:" + port, " 443", " 127.0.0.1:" + port,
 	}
 	for i := range d.nodeAddrs {
-		d.nodeAddrs[i] = "127.0.0.1:" + freePort(t)
+		d.nodeAddrs[i] = testport.Addr(t)
 		pairs = append(pairs, fmt.Sprintf("n%d.example:8443", i+1), d.nodeAddrs[i])
 	}
 	d.localize = strings.NewReplacer(pairs...)
@@ -93,19 +93,6 @@ func deploy(t *testing.T, program string, p proxy) *deployment {
 		t.Errorf("the page is %.200q", page)
 	}
 	return d
-}
-
-// freePort returns a port below those of outgoing connections, so that no
-// connection takes the port while its node is down.
-func freePort(t *testing.T) string {
-	t.Helper()
-	for {
-		port := fmt.Sprint(10_000 + rand.IntN(20_000))
-		if l, err := net.Listen("tcp", "127.0.0.1:"+port); err == nil {
-			assert.NoError(t, l.Close())
-			return port
-		}
-	}
 }
 
 func (d *deployment) readExample(name string) string {

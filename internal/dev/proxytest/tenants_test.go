@@ -16,6 +16,7 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 
 	"example.com/chat/internal/dev/must"
+	"example.com/chat/internal/dev/testport"
 	"example.com/chat/internal/dev/testsocket"
 	"example.com/chat/rpc/chatpb"
 )
@@ -28,12 +29,12 @@ func TestTenants(t *testing.T) {
 	}
 
 	const secret = "one secret for the tokens of all tenants"
-	port := freePort(t)
+	port := testport.One(t)
 	d := &deployment{t: t, program: buildProgram(t), dir: t.TempDir(), addr: "localhost:" + port}
 	pairs := []string{"/etc/chat/", d.dir + "/", "chat.example", "localhost", ":443", "127.0.0.1:" + port}
 	d.writeFile("jwt.secret", secret)
 	for _, name := range []string{"a", "b"} { // one node stands for all three
-		nodePort := freePort(t)
+		nodePort := testport.One(t)
 		d.start(d.command(d.program, "--id", name, "--host", "127.0.0.1", "--port", nodePort, "--data-dir", name+"/data",
 			"--origins", "https://"+d.addr, "--proxies", "127.0.0.1", "--jwt-secret-file", "jwt.secret", "--jwt-audience", name))
 		for i := range 3 {

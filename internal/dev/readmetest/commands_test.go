@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"io"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -18,6 +17,7 @@ import (
 	"github.com/alecthomas/assert/v2"
 
 	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/internal/dev/testport"
 )
 
 // password is that of alice.
@@ -214,10 +214,7 @@ func (s *shell) replacePorts(line string) string {
 // port returns a free port for one of the document.
 func (s *shell) port(named string) string {
 	if s.ports[named] == "" {
-		l, err := net.Listen("tcp", "localhost:0")
-		assert.NoError(s.t, err)
-		_, s.ports[named], _ = net.SplitHostPort(l.Addr().String()) // it has one
-		_ = l.Close()
+		s.ports[named] = testport.One(s.t)
 	}
 	return s.ports[named]
 }

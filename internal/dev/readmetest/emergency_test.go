@@ -23,6 +23,7 @@ import (
 	"github.com/alecthomas/assert/v2"
 
 	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/internal/dev/testport"
 	"example.com/chat/rpc/client"
 )
 
@@ -46,15 +47,10 @@ func TestEmergencies(t *testing.T) {
 	out, err := exec.Command("go", "build", "-o", program, module+"/examples/standalone").CombinedOutput()
 	assert.NoError(t, err, "%s", out)
 
-	ports := &shell{t: t, ports: map[string]string{}}
 	var all sync.WaitGroup // the situations mostly wait, so -parallel must not limit them
 	for _, row := range rows {
-		var addrs []string
-		for i := range 3 {
-			addrs = append(addrs, "127.0.0.1:"+ports.port(fmt.Sprint(row[1], i)))
-		}
 		all.Go(func() {
-			t.Run(row[1], func(t *testing.T) { situations[row[1]](startProduction(t, program, addrs), row[2]) })
+			t.Run(row[1], func(t *testing.T) { situations[row[1]](startProduction(t, program), row[2]) })
 		})
 	}
 	all.Wait()
@@ -162,7 +158,8 @@ type production struct {
 	export              string // the line of the page that selects the settings
 }
 
-func startProduction(t *testing.T, program string, addrs []string) *production {
+func startProduction(t *testing.T, program string) *production {
+	addrs := []string{testport.Addr(t), testport.Addr(t), testport.Addr(t)}
 	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
 	t.Cleanup(cancel)
 	p := &production{T: t, ctx: ctx, addrs: addrs, bucket: t.TempDir(), export: readBlocks(t, emergencies)[0].text}

@@ -25,6 +25,7 @@ import (
 
 	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/dev/must"
+	"example.com/chat/internal/dev/testport"
 )
 
 const oneProcess = "examples/docs/howto/oneprocess.md"
@@ -35,7 +36,6 @@ func TestOneProcess(t *testing.T) {
 	heavy.Only(t)
 	bin := buildOneProcess(t)
 
-	ports := &shell{t: t, ports: map[string]string{}}
 	var all sync.WaitGroup // the situations mostly wait, so -parallel must not limit them
 	for name, situation := range map[string]func(*shop){
 		"drill":           (*shop).drill,
@@ -47,7 +47,7 @@ func TestOneProcess(t *testing.T) {
 		"old disk":        (*shop).keepOldDisk,
 		"tools":           (*shop).connectTools,
 	} {
-		addrs := []string{"localhost:" + ports.port(name), "localhost:" + ports.port(name+" next")}
+		addrs := []string{"localhost:" + testport.One(t), "localhost:" + testport.One(t)}
 		all.Go(func() { t.Run(name, func(t *testing.T) { situation(openShop(t, bin, addrs)) }) })
 	}
 	all.Wait()

@@ -12,9 +12,6 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/hex"
-	"fmt"
-	mathrand "math/rand/v2"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -27,6 +24,7 @@ import (
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
 	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/internal/dev/testport"
 )
 
 const (
@@ -65,11 +63,10 @@ func Run(t *testing.T, f func(*testing.T, *Server)) {
 	t.Helper()
 	keys := setCredentials(t)
 	used := programs[:heavy.Choose(2, len(programs))]
-	ports := FreePorts(len(used) * portsEach)
-	for i, p := range used {
+	for _, p := range used {
 		t.Run(p.name, func(t *testing.T) {
 			t.Parallel()
-			f(t, start(t, p, keys, ports[i*portsEach:][:portsEach]))
+			f(t, start(t, p, keys))
 		})
 	}
 }
@@ -77,14 +74,14 @@ func Run(t *testing.T, f func(*testing.T, *Server)) {
 // StartMinIO is [Run] for a test that needs only one server.
 func StartMinIO(t *testing.T) *Server {
 	t.Helper()
-	return start(t, programs[0], setCredentials(t), FreePorts(portsEach))
+	return start(t, programs[0], setCredentials(t))
 }
 
 // StartMinIOWithoutEnv is [StartMinIO] for a parallel test. It sets no
 // variables, so the test passes the credentials on by itself.
 func StartMinIOWithoutEnv(t *testing.T) *Server {
 	t.Helper()
-	return start(t, programs[0], newCredentials(t), FreePorts(portsEach))
+	return start(t, programs[0], newCredentials(t))
 }
 
 type keyPair struct{ access, secret string }
@@ -106,14 +103,16 @@ func newCredentials(t *testing.T) keyPair {
 }
 
 // start starts the process, which ends with the test.
-func start(t *testing.T, p program, keys keyPair, ports []string) *Server {
+func start(t *testing.T, p program, keys keyPair) *Server {
 	s := &Server{
 		Name:      p.name,
 		AccessKey: keys.access,
 		SecretKey: keys.secret,
 		t:         t,
 		dir:       t.TempDir(),
-		ports:     ports,
+	}
+	for range portsEach {
+		s.ports = append(s.ports, testport.One(t))
 	}
 	s.Endpoint = "http://" + s.addr(0)
 
@@ -197,19 +196,6 @@ func (s *Server) must(err error) {
 	if err != nil {
 		s.t.Fatal(err)
 	}
-}
-
-// FreePorts returns distinct ports below those of outgoing connections, so that
-// no connection takes one before the server listens.
-func FreePorts(count int) (ports []string) {
-	for len(ports) < count {
-		port := fmt.Sprint(10_000 + mathrand.IntN(20_000))
-		if l, err := net.Listen("tcp", "127.0.0.1:"+port); err == nil {
-			defer func() { _ = l.Close() }() // nobody has connected
-			ports = append(ports, port)
-		}
-	}
-	return ports
 }
 
 func randomHex(size int) string {

@@ -86,7 +86,7 @@ func (p *localCluster) newProcess(id string, port int) *nodeProcess {
 // startNodes writes the configuration file for n nodes, starts them, and waits
 // until they are ready.
 func (p *localCluster) startNodes(ctx context.Context, port, n int) error {
-	ports, err := FreePorts(port, n)
+	ports, err := findFreePorts(port, n)
 	if err != nil {
 		return err
 	}
@@ -121,13 +121,13 @@ func (p *localCluster) startNodes(ctx context.Context, port, n int) error {
 	return nil
 }
 
-// FreePorts returns n successive free ports, beginning at first if possible.
+// findFreePorts returns n successive free ports, beginning at first if possible.
 //
 // An outgoing connection could occupy the port of a node while the node is
 // down. So the ports are below the range that the system uses for outgoing
 // connections. They are also free on the IPv6 address of localhost, which
 // browsers try first.
-func FreePorts(first, n int) ([]int, error) {
+func findFreePorts(first, n int) ([]int, error) {
 next:
 	for ; first+n < 32768; first += 10 {
 		var ports []int
@@ -155,7 +155,7 @@ func (p *localCluster) addNode() (*nodeProcess, error) {
 	if len(p.nodes) == MaxNodes {
 		return nil, fmt.Errorf("the demo has at most %d nodes", MaxNodes)
 	}
-	ports, err := FreePorts(firstPort+len(p.nodes), 1)
+	ports, err := findFreePorts(firstPort+len(p.nodes), 1)
 	if err != nil {
 		return nil, err
 	}

@@ -53,7 +53,7 @@ type demoPage struct {
 // listenDemoPage opens the port of the page, or a later port if that port is in
 // use.
 func listenDemoPage(port int, commands chan<- string) (*demoPage, error) {
-	ports, err := FreePorts(port, 1)
+	ports, err := findFreePorts(port, 1)
 	if err != nil {
 		return nil, err
 	}

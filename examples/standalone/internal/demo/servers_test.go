@@ -5,7 +5,6 @@ package demo
 import (
 	"cmp"
 	"context"
-	"math/rand/v2"
 	"os/exec"
 	"path/filepath"
 	"slices"
@@ -16,6 +15,7 @@ import (
 	"github.com/alecthomas/assert/v2"
 
 	"example.com/chat/examples/internal/config"
+	"example.com/chat/internal/dev/testport"
 	"example.com/chat/membership/cluster"
 	"example.com/chat/rpc/admin"
 )
@@ -79,7 +79,7 @@ func newChangingCluster(ctx context.Context, t *testing.T) *changingCluster {
 	}
 	executable = func() (string, error) { return program, nil }
 
-	p, err := startCluster(ctx, randomPort(), DefaultNodes, t.ArtifactDir(), "")
+	p, err := startCluster(ctx, testport.Successive(t, DefaultNodes)[0], DefaultNodes, t.ArtifactDir(), "")
 	assert.NoError(t, err)
 	t.Cleanup(func() { _ = p.close() }) // never fails, because it keeps the data
 
@@ -123,8 +123,7 @@ func (c *changingCluster) measureSendsFrom(start time.Time) {
 // cluster.
 func (c *changingCluster) join(ids ...string) {
 	c.t.Helper()
-	ports, err := FreePorts(randomPort(), len(ids))
-	assert.NoError(c.t, err)
+	ports := testport.Successive(c.t, len(ids))
 	seeds := strings.Join(c.addrs(), ",")
 	for i, id := range ids {
 		n := c.newProcess(id, ports[i])
@@ -240,7 +239,3 @@ func (c *changingCluster) checkMessages() {
 	}
 	c.t.Logf("%v; the longest send took %v", c.messages.currentCounts(), c.longestSend)
 }
-
-// randomPort returns the first port to try, so that tests rarely try the same
-// ports.
-func randomPort() int { return 10_000 + 10*rand.IntN(2000) }
