@@ -49,11 +49,11 @@ func runCommand(t *testing.T, name string, args ...string) {
 	}
 }
 
-// newVolume creates an ext4 file system of 64 MiB. It skips the test if the
-// machine does not allow that.
-func newVolume(t *testing.T) *volume {
+// newVolume creates an ext4 file system with a size in bytes. It skips the test
+// if the machine does not allow that.
+func newVolume(t *testing.T, size int64) *volume {
 	t.Helper()
-	dir, err := loopdisk.Mount(t, 64<<20)
+	dir, err := loopdisk.Mount(t, size)
 	if err != nil {
 		t.Skip(err)
 	}
@@ -72,8 +72,8 @@ type clusterNode struct {
 	addr   string
 }
 
-// newCluster starts three nodes on three volumes.
-func newCluster(t *testing.T) (members []*clusterNode) {
+// newCluster starts three nodes on three volumes with a size in bytes.
+func newCluster(t *testing.T, volumeSize int64) (members []*clusterNode) {
 	t.Helper()
 	var listeners []net.Listener
 	var seeds []string
@@ -85,7 +85,7 @@ func newCluster(t *testing.T) (members []*clusterNode) {
 	}
 
 	for i, l := range listeners {
-		v := newVolume(t)
+		v := newVolume(t, volumeSize)
 		n, err := chat.New(chat.Options{
 			NodeID:          fmt.Sprint("n", i+1),
 			DataDir:         filepath.Join(v.dir, "data"),
@@ -132,7 +132,7 @@ func findNode(t *testing.T, members []*clusterNode, isLeader bool) *clusterNode 
 }
 
 // TestDisk fills the disk of a leader while a client sends. With the build tag
-// long, it breaks the disk of a leader or follower in four ways. The node reports
+// full, it breaks the disk of a leader or follower in four ways. The node reports
 // the fault, its streams end, the other nodes continue, and all acknowledged
 // messages exist once. A node whose disk has only stalled or was full continues
 // afterwards.
@@ -145,7 +145,7 @@ func TestDisk(t *testing.T) {
 		for _, leaderFails := range heavy.Choose([]bool{true}, []bool{true, false}) {
 			t.Run(fmt.Sprintf("%s, leader %v", name, leaderFails), func(t *testing.T) {
 				t.Parallel()
-				members := newCluster(t)
+				members := newCluster(t, 256<<20)
 				victim := findNode(t, members, leaderFails)
 				var others []string
 				for _, m := range members {
@@ -160,9 +160,11 @@ func TestDisk(t *testing.T) {
 				assert.NoError(t, err)
 				defer func() { _ = c.Close() }() // the test does not depend on it
 				room := createUserAndRoom(ctx, t, c)
-				text := longText
-				if name != "full" { // long messages could fill the volumes of the other nodes
-					text = strconv.Itoa
+				text := func(i int) string {
+					if name == "full" && i < longMessages {
+						return longText(i)
+					}
+					return strconv.Itoa(i)
 				}
 
 				disconnected := subscribe(ctx, t, victim.addr, c.Token())
@@ -225,9 +227,14 @@ func TestDisk(t *testing.T) {
 	}
 }
 
-// longText returns a long message, because the files of raft's log can take
-// several MiB after the volume has become full. It depends only on i, and is
-// random, because the state is compressed.
+// longMessages is the number of long messages with which TestDisk begins on a
+// full volume. Their 8 MB exceed the files of raft's log, which can take several
+// MiB after the volume has become full. Without a limit, a fast machine would
+// also fill the volumes of the other nodes.
+const longMessages = 1000
+
+// longText returns a message of 8 kB. It depends only on i, and is random,
+// because the state is compressed.
 func longText(i int) string {
 	random := rand.New(rand.NewPCG(uint64(i), 0))
 	text := make([]byte, 8000)

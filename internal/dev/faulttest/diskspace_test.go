@@ -24,7 +24,7 @@ import (
 // messages are accepted again when there is space.
 func TestDisk_Space(t *testing.T) {
 	heavy.Only(t)
-	members := newCluster(t)
+	members := newCluster(t, 64<<20)
 	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 	defer cancel()
 	c, err := client.Dial(ctx, []string{members[0].addr, members[1].addr, members[2].addr})

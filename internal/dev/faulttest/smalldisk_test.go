@@ -161,7 +161,7 @@ func TestSmallDisks(t *testing.T) {
 	var listeners []*os.File
 	var addrs []string
 	for i := range 3 {
-		v := newVolume(t)
+		v := newVolume(t, 64<<20)
 		limitFreeSpace(t, v, int64(20+4*i)<<20)
 		l, err := net.Listen("tcp", "127.0.0.1:0")
 		assert.NoError(t, err)
