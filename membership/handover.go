@@ -43,12 +43,35 @@ func (m *Membership) CanLead(ctx context.Context, s nodeinfo.Server) bool {
 	return works && !info.Draining
 }
 
-// MayHandOver reports whether this node is one of more than three servers, or of
-// more than MaxVoters. A smaller cluster needs all its votes.
+// MayHandOver reports whether this node must ask the leader before it stops. A
+// single node need not, and neither does one of three servers that all vote.
 func (m *Membership) MayHandOver() bool {
 	servers, _, _ := m.options.Raft.Servers() // none after raft was shut down
-	_, isServer := findByServerID(servers, m.options.Self.ServerID)
-	return isServer && len(servers) > min(minVoters, m.maxVoters())
+	if _, isServer := findByServerID(servers, m.options.Self.ServerID); !isServer {
+		return false
+	}
+
+	m.mu.Lock()
+	removals := m.removals
+	m.mu.Unlock()
+	return mustAskLeader(servers, m.options.Self, removals, m.maxVoters())
+}
+
+// mustAskLeader applies findMayStop to what each node knows. It expects the most
+// of the other servers: all work, and each non-voter can take a vote.
+func mustAskLeader(servers []nodeinfo.Server, self nodeinfo.Info, removals []nodeinfo.Removal, maxVoters int) bool {
+	var states []serverState
+	for _, s := range servers {
+		state := serverState{Server: s, Answers: true}
+		if s.ServerID == self.ServerID {
+			state.Voter = true // its promotion may be under way
+			state.Draining = true
+			state.ReadReplica = s.Voter && self.ReadReplica
+			state.Leaving = isMarked(removals, s)
+		}
+		states = append(states, state)
+	}
+	return !slices.Contains(findMayStop(states, maxVoters), self.ServerID)
 }
 
 // AwaitHandover waits, after [Membership.AnnounceDrain], until the leader lets
@@ -109,13 +132,11 @@ func (m *Membership) isHandingOver(servers []nodeinfo.Server) bool {
 	})
 }
 
-// findMayStop returns the server IDs of the draining servers for which the
-// leader has nothing left to do. A non-voter may always stop. A voter may stop
-// with its vote only if no server is left that should lose one.
+// findMayStop returns the server IDs of the draining servers that may stop. A
+// non-voter always may. A voter may stop with its vote only when planChange has
+// nothing left to do.
 func findMayStop(servers []serverState, maxVoters int) (ids []string) {
-	servers = slices.Clone(servers)
-	markAway(servers, maxVoters)
-	isAnyAway := slices.ContainsFunc(servers, func(s serverState) bool { return s.Voter && s.isAway })
+	isChanging := hasChangeLeft(servers, maxVoters)
 
 	// A server of which the leader knows nothing yet may be able to take the vote.
 	isAnyAssumed := slices.ContainsFunc(servers, func(s serverState) bool { return s.IsAssumed })
@@ -127,11 +148,37 @@ func findMayStop(servers []serverState, maxVoters int) (ids []string) {
 	for _, s := range servers {
 		switch {
 		case !s.Draining:
-		case s.Voter && (isAnyAway || isAnyAssumed):
+		case s.Voter && (isChanging || isAnyAssumed):
 		case s.Voter && isAnyDown && s.DrainingFor < returnWait:
 		default:
 			ids = append(ids, s.ServerID)
 		}
 	}
 	return ids
+}
+
+// hasChangeLeft reports whether planChange has a step, or is going to have one
+// when the servers have caught up.
+func hasChangeLeft(servers []serverState, maxVoters int) bool {
+	hasStepIf := func(works func(serverState) bool) bool {
+		soon := slices.Clone(servers)
+		for i, s := range servers {
+			soon[i].Answers = works(s)
+			soon[i].Ready = works(s)
+		}
+		_, _, ok := planChange(soon, "", maxVoters)
+		return ok
+	}
+
+	// A server that has missed a call or two may only be busy with its copy.
+	responds := func(s serverState) bool { return s.Answers }
+	mayRespond := func(s serverState) bool { return s.Answers || (s.Silence == 0 && !s.Draining) }
+	if hasStepIf(responds) || hasStepIf(mayRespond) {
+		return true
+	}
+
+	// The demotion of a voter may also wait until a failed voter is replaced.
+	marked := slices.Clone(servers)
+	markAway(marked, maxVoters)
+	return slices.ContainsFunc(marked, func(s serverState) bool { return s.Voter && s.isAway })
 }

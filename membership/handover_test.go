@@ -2,6 +2,7 @@ package membership
 
 import (
 	"context"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -68,6 +69,46 @@ func TestAwaitHandover(t *testing.T) {
 			})
 		})
 	}
+}
+
+// TestFindMayStop checks whether the first server asks the leader, and what the
+// leader responds.
+func TestFindMayStop(t *testing.T) {
+	for cluster, want := range map[string]struct{ asks, mayStop bool }{
+		"A!":                {false, true},
+		"A! B":              {false, true},
+		"A! B C":            {false, true},
+		"A! B! C!":          {false, true},
+		"a! B C":            {false, true},
+		"a! B C D":          {true, true},
+		"A! B cx":           {true, true},
+		"A! B c!?":          {true, true},
+		"A! b c":            {true, false},
+		"A! B c":            {true, false},
+		"A! B c~":           {true, false},
+		"A! B c?":           {true, false},
+		"A! B! C! d~ e~ f~": {true, false},
+	} {
+		servers := parseServers(cluster)
+		self := nodeinfo.Info{ServerID: servers[0].ServerID}
+		assert.Equal(t, want.asks, mustAskLeader(configurationOf(servers), self, nil, 5), "%s asks", cluster)
+		assert.Equal(t, want.mayStop, slices.Contains(findMayStop(servers, 5), self.ServerID), "%s may stop", cluster)
+	}
+}
+
+// TestMustAskLeader_Departing: one of two voters would end the quorum if it stopped
+// before its removal, or before its demotion to a read replica.
+func TestMustAskLeader_Departing(t *testing.T) {
+	servers := configurationOf(parseServers("A B"))
+	assert.True(t, mustAskLeader(servers, nodeinfo.Info{ServerID: "A"}, []nodeinfo.Removal{{ServerID: "A"}}, 5))
+	assert.True(t, mustAskLeader(servers, nodeinfo.Info{ServerID: "A", ReadReplica: true}, nil, 5))
+}
+
+func configurationOf(states []serverState) (servers []nodeinfo.Server) {
+	for _, s := range states {
+		servers = append(servers, s.Server)
+	}
+	return servers
 }
 
 // TestContactServers_Vanished: a server whose machine has vanished delays the

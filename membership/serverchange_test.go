@@ -131,6 +131,43 @@ func checkResult(before, after []serverState, maxVoters int) string {
 	return ""
 }
 
+// checkMayStop expects that no voter stops too early. The leader must not let it
+// stop while a change is left. And if it stops without asking the leader, waiting
+// must not have let the cluster tolerate more failures.
+func checkMayStop(t *testing.T, servers []serverState, leader string, maxVoters int) {
+	t.Helper()
+	waiting := filterServers(servers, func(s serverState) bool { return s.Voter && s.Draining && s.Answers })
+	if len(waiting) == 0 {
+		return
+	}
+
+	servers = slices.Clone(servers)
+	after := slices.Clone(servers)
+	for i, s := range servers {
+		servers[i].DrainingFor = returnWait
+		after[i].Ready = s.Answers
+	}
+
+	_, _, hasChange := planChange(servers, leader, maxVoters)
+	for c, _, ok := planChange(after, leader, maxVoters); ok; c, _, ok = planChange(after, leader, maxVoters) {
+		after, leader = c.apply(after, leader)
+		hasChange = true
+	}
+	runs := func(s serverState) bool { return s.Answers && !s.Draining }
+	waitingHelps := toleratedIf(after, runs) > toleratedIf(servers, runs)
+
+	permitted := findMayStop(servers, maxVoters)
+	for _, s := range waiting {
+		asks := mustAskLeader(configurationOf(servers), nodeinfo.Info{ServerID: s.ServerID}, nil, maxVoters)
+		switch {
+		case hasChange && slices.Contains(permitted, s.ServerID):
+			t.Fatalf("%+v, at most %d voters: %s may stop before the last change", servers, maxVoters, s.ID)
+		case waitingHelps && !asks:
+			t.Fatalf("%+v, at most %d voters: %s does not ask the leader", servers, maxVoters, s.ID)
+		}
+	}
+}
+
 // zoneSizes returns the number of servers in each zone.
 func zoneSizes(servers []serverState) map[string]int {
 	sizes := map[string]int{}
@@ -207,8 +244,8 @@ func TestPlanChange_AllClusters(t *testing.T) {
 	t.Run("zones", func(t *testing.T) { checkAllClusters(t, zones, heavy.Choose(6, 9)) })
 }
 
-// checkAllClusters calls checkPlan for each cluster with up to size servers of
-// these kinds, under each leader.
+// checkAllClusters calls checkPlan and checkMayStop for each cluster with up to
+// size servers of these kinds, under each leader.
 func checkAllClusters(t *testing.T, kinds []serverState, size int) {
 	count := 0
 	var extend func(servers []serverState, next int)
@@ -218,6 +255,7 @@ func checkAllClusters(t *testing.T, kinds []serverState, size int) {
 				if leader.Voter && leader.Answers {
 					for _, maxVoters := range []int{1, 3, 5} {
 						checkPlan(t, servers, leader.ServerID, maxVoters)
+						checkMayStop(t, servers, leader.ServerID, maxVoters)
 						count++
 					}
 				}
@@ -309,24 +347,12 @@ func TestPlanChange_FullCluster(t *testing.T) {
 // TestPlanChange_LowDisks: a server with little disk space loses its vote first,
 // and gets one only if draining voters would otherwise end the quorum.
 func TestPlanChange_LowDisks(t *testing.T) {
-	// An upper-case server votes, "-" has little space, and "!" drains.
 	for cluster, want := range map[string]string{
 		"A- B- C D E!":      "A C D",
 		"A B C! d-":         "A B C",
 		"A! B! C! d- e- f-": "A d e",
 	} {
-		var servers []serverState
-		for text := range strings.FieldsSeq(cluster) {
-			id := text[:1]
-			servers = append(servers, serverState{
-				Server:   nodeinfo.Server{ID: id, ServerID: id, Voter: id < "a"},
-				Answers:  true,
-				Ready:    true,
-				LowDisk:  strings.Contains(text, "-"),
-				Draining: strings.Contains(text, "!"),
-			})
-		}
-
+		servers := parseServers(cluster)
 		leader := "C"
 		for c, _, ok := planChange(servers, leader, 5); ok; c, _, ok = planChange(servers, leader, 5) {
 			servers, leader = c.apply(servers, leader)
@@ -340,4 +366,26 @@ func TestPlanChange_LowDisks(t *testing.T) {
 			t.Errorf("%s: the voters are %s, want %s", cluster, got, want)
 		}
 	}
+}
+
+// parseServers reads a cluster such as "A B! c~". An upper-case server votes, "!"
+// drains, "-" has little disk space, "~" is catching up, "?" has missed a call, and
+// "x" has failed.
+func parseServers(cluster string) (servers []serverState) {
+	for text := range strings.FieldsSeq(cluster) {
+		id, marks := text[:1], text[1:]
+		s := serverState{
+			Server:      nodeinfo.Server{ID: id, ServerID: id, Voter: id < "a"},
+			Answers:     !strings.ContainsAny(marks, "?x"),
+			Ready:       !strings.ContainsAny(marks, "~?x"),
+			LowDisk:     strings.Contains(marks, "-"),
+			Draining:    strings.Contains(marks, "!"),
+			DrainingFor: returnWait,
+		}
+		if strings.Contains(marks, "x") {
+			s.Silence = time.Hour
+		}
+		servers = append(servers, s)
+	}
+	return servers
 }

@@ -202,6 +202,40 @@ func TestHandover_ThreeVoters(t *testing.T) {
 	})
 }
 
+// TestHandover_EmptyDisks restarts each of three nodes with an empty disk, and
+// waits only until it is ready. It has no vote yet when the next node drains.
+func TestHandover_EmptyDisks(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := chattest.New(t, 3)
+		messages := startTraffic(t, c)
+		for _, n := range c.Nodes {
+			stopAfterDrain(t, n, 3*time.Second)
+			n.Wipe()
+			n.Restart()
+			assert.NoError(t, n.Ready(within(t, time.Minute)))
+		}
+		messages.finish()
+	})
+}
+
+// TestHandover_OnlyVoter drains a single node as soon as two others are ready.
+// They must have the votes and the leadership when Drain returns.
+func TestHandover_OnlyVoter(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := chattest.New(t, 1)
+		c.Add(nil)
+		c.Add(nil)
+		c.WaitStable()
+
+		first := c.Nodes[0]
+		expectWithin(t, time.Second, func() { must.Do(first.Drain(t.Context())) })
+		assert.Equal(t, cluster.Follower, first.Status().Role)
+		first.Kill()
+		c.Client("alice")
+		assert.Equal(t, "n1 n2 n3", voterIDs(c))
+	})
+}
+
 // TestHandover_ServersStopFirst stops all voters together, and first the HTTP
 // servers that carry their tunnels. The three other nodes must get the votes, and
 // each voter must say why it drains.

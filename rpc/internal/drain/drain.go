@@ -124,7 +124,10 @@ func (d *Drainer) Drain(ctx context.Context) error {
 	waitUntil(forCalls, usersGone)
 	err := d.TransferLeadership(ctx)
 	d.goroutines.Go(d.stepDownLoop)
-	d.awaitHandover(ctx)
+	if o.Membership.MayHandOver() {
+		d.awaitHandover(ctx)
+		err = d.TransferLeadership(ctx) // the first successor may have got its vote only now
+	}
 	o.Tunnels.StopAccepting()
 	waitUntil(forUsers, usersGone)
 
