@@ -218,6 +218,29 @@ func TestHandover_EmptyDisks(t *testing.T) {
 	})
 }
 
+// TestHandover_NewAddresses restarts each of three nodes at a new address, and
+// waits only until it is ready. No send may wait longer than for a failover.
+func TestHandover_NewAddresses(t *testing.T) {
+	heavy.OrRace(t)
+	synctest.Test(t, func(t *testing.T) {
+		c := chattest.New(t, 3)
+		messages := startTraffic(t, c)
+		for _, n := range c.Nodes {
+			n.Stop()
+			time.Sleep(8 * time.Second)
+			n.Move("new-" + n.Name)
+			n.Options.Seeds = []string{c.Leader().Addr}
+			n.Restart()
+			assert.NoError(t, n.Ready(within(t, time.Minute)))
+
+			hasAddress := func(s cluster.Server) bool { return s.Address == n.Addr }
+			assert.True(t, slices.ContainsFunc(c.Leader().Status().Servers, hasAddress), "%s is ready too early", n.Name)
+		}
+		messages.finish()
+		assert.True(t, messages.longestGap < 1500*time.Millisecond, "no receipt for %v", messages.longestGap)
+	})
+}
+
 // TestHandover_OnlyVoter drains a single node as soon as two others are ready.
 // They must have the votes and the leadership when Drain returns.
 func TestHandover_OnlyVoter(t *testing.T) {
