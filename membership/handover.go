@@ -3,6 +3,7 @@ package membership
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -17,10 +18,6 @@ import (
 // server in its own description, which the draining node polls.
 
 const (
-	// handoverTimeout limits AwaitHandover. A handover takes at most three
-	// seconds, unless a node fails meanwhile, or the successor has to catch up.
-	handoverTimeout = 15 * time.Second
-
 	// returnWait is how long a draining voter waits for a server that is down to
 	// return and take its vote.
 	returnWait = 2 * updateInterval
@@ -76,17 +73,30 @@ func mustAskLeader(servers []nodeinfo.Server, self nodeinfo.Info, removals []nod
 
 // AwaitHandover waits, after [Membership.AnnounceDrain], until the leader lets
 // this node stop: the node has no vote any more, or no other server can take it.
-// Unless [Membership.MayHandOver], it returns at once.
+// That takes at most three seconds, unless a node fails meanwhile, or a successor
+// has to catch up. Unless [Membership.MayHandOver], it returns at once.
 //
-// It fails after 15 seconds, if no leader responds for [Options.StallTimeout],
-// or if ctx ends. The node may stop nevertheless, and then counts as failed.
+// It gives up if ctx ends, and with [chaterr.ErrNoLeader] if no leader responds
+// for [Options.StallTimeout]. That is no error if the node has nothing to hand
+// over, or if all other servers stop, too.
 func (m *Membership) AwaitHandover(ctx context.Context) error {
 	if !m.MayHandOver() {
 		return nil
 	}
 
-	ctx, cancel := context.WithTimeoutCause(ctx, handoverTimeout, errHandoverTimeout)
-	defer cancel()
+	wasVoter := m.isVoter() // a demotion counts only when the leader confirms it
+	err := m.awaitPermission(ctx)
+	switch {
+	case !wasVoter && !m.isVoter():
+		return nil
+	case errors.Is(err, chaterr.ErrNoLeader) && m.isClusterStopping(ctx):
+		return nil
+	default:
+		return err
+	}
+}
+
+func (m *Membership) awaitPermission(ctx context.Context) error {
 	lastResponse := time.Now()
 	for {
 		mayStop, err := m.askMayStop(ctx)
@@ -100,12 +110,29 @@ func (m *Membership) AwaitHandover(ctx context.Context) error {
 		}
 
 		if !wait.Sleep(ctx, handoverInterval) {
-			return context.Cause(ctx)
+			return fmt.Errorf("no other server was ready to take it in time: %w", context.Cause(ctx))
 		}
 	}
 }
 
-var errHandoverTimeout = errors.New("no other server was ready to take the vote in time")
+func (m *Membership) isVoter() bool {
+	servers, _, _ := m.options.Raft.Servers() // none after raft was shut down
+	self, _ := findByServerID(servers, m.options.Self.ServerID)
+	return self.Voter
+}
+
+// isClusterStopping reports whether each server drains, rejects calls, or is a
+// read replica. A server that is silent may still wait for the vote.
+func (m *Membership) isClusterStopping(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, updateInterval)
+	defer cancel()
+
+	servers, _, _ := m.options.Raft.Servers() // none after raft was shut down
+	return !slices.ContainsFunc(servers, func(s nodeinfo.Server) bool {
+		info, works := m.checkServer(ctx, s)
+		return ctx.Err() != nil || (works && !info.Draining && !info.ReadReplica)
+	})
+}
 
 // askMayStop asks the leader whether this node may stop.
 func (m *Membership) askMayStop(ctx context.Context) (bool, error) {

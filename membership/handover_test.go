@@ -44,27 +44,37 @@ func newServerOfFour(id string, probe func(context.Context, string) (nodeinfo.In
 	})
 }
 
-// TestAwaitHandover checks how long a draining node waits for each response of
-// the leader.
+// TestAwaitHandover checks how long a draining node waits, and what it reports.
 func TestAwaitHandover(t *testing.T) {
+	type responses = map[string]nodeinfo.Info // other servers reject calls
 	for name, tt := range map[string]struct {
-		mayStop  []string
-		probeErr error
-		want     error
-		after    time.Duration
+		self      string
+		responses responses
+		want      error
+		after     time.Duration
 	}{
-		"it may stop":           {[]string{"b"}, nil, nil, 0},
-		"only another may stop": {[]string{"c"}, nil, errHandoverTimeout, handoverTimeout},
-		"there is no response":  {nil, errLost, chaterr.ErrNoLeader, 3 * time.Second},
+		"it may stop":           {"b", responses{"a": {MayStop: []string{"b"}}}, nil, 0},
+		"only another may stop": {"b", responses{"a": {MayStop: []string{"c"}}}, context.DeadlineExceeded, time.Minute},
+		"a successor is left":   {"b", responses{"d": {}}, chaterr.ErrNoLeader, 3 * time.Second},
+		"all servers stop":      {"b", responses{"c": {Draining: true}, "d": {ReadReplica: true}}, nil, 3 * time.Second},
+		"it has no vote":        {"d", responses{"c": {}}, nil, 3 * time.Second},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				m := newServerOfFour("b", func(context.Context, string) (nodeinfo.Info, error) {
-					return nodeinfo.Info{MayStop: tt.mayStop}, tt.probeErr
+				m := newServerOfFour(tt.self, func(_ context.Context, id string) (nodeinfo.Info, error) {
+					info, responds := tt.responses[id]
+					if !responds {
+						return info, errLost
+					}
+					info.ServerID = id
+					return info, nil
 				})
+				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+				defer cancel()
 
 				start := time.Now()
-				assert.IsError(t, m.AwaitHandover(t.Context()), tt.want)
+				m.AnnounceDrain()
+				assert.IsError(t, m.AwaitHandover(ctx), tt.want)
 				assert.Equal(t, tt.after, time.Since(start))
 			})
 		})
@@ -180,7 +190,7 @@ func TestReconcileServers_SlowStandby(t *testing.T) {
 		for start := time.Now(); leader.promoted == ""; time.Sleep(handoverInterval) {
 			m.reconcileServers(fourServers, 1)
 			assert.NotSliceContains(t, m.mayStop, "b")
-			assert.True(t, time.Since(start) < handoverTimeout)
+			assert.True(t, time.Since(start) < 15*time.Second)
 		}
 	})
 }

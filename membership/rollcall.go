@@ -15,6 +15,10 @@ import (
 type rollCall struct {
 	voters  []string // server IDs; nil if this node knows a leader
 	missing []string // the voters that do not respond
+
+	// foundNoData is true if this node is a member, and neither it nor any member
+	// that responds knows the voters.
+	foundNoData bool
 }
 
 // callVoters calls the voters and the members in gossip, unless a leader is
@@ -60,7 +64,11 @@ func (m *Membership) callVoters() rollCall {
 	calls.Wait()
 
 	missing := slices.DeleteFunc(slices.Clone(newest.Voters), func(id string) bool { return responds[id] })
-	return rollCall{newest.Voters, missing}
+	return rollCall{
+		voters:      newest.Voters,
+		missing:     missing,
+		foundNoData: newest.ClusterID != "" && len(newest.Voters) == 0,
+	}
 }
 
 // correct returns the servers of this node's configuration, with the voters of

@@ -220,7 +220,7 @@ func (s *Server) Start() {
 
 // Close drains the node if necessary, ends all calls, and waits for the
 // goroutines. With skipDrain, it stops abruptly. The error is that of
-// [fsm.Machine.FinishBackup]. Call Close once.
+// [drain.Drainer.Close]. Call Close once.
 func (s *Server) Close(skipDrain bool) error {
 	if skipDrain {
 		s.drainer.Abort()

@@ -2,6 +2,9 @@ package e2e
 
 import (
 	"context"
+	"crypto/rand"
+	"encoding/base64"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -20,6 +23,7 @@ import (
 	"example.com/chat/internal/dev/simnet"
 	"example.com/chat/membership/cluster"
 	"example.com/chat/rpc/chattest"
+	"example.com/chat/rpc/client"
 )
 
 // voterIDs returns the voters as the leader knows them, such as "n1 n2 n3".
@@ -356,7 +360,7 @@ func TestHandover_Deadline(t *testing.T) {
 }
 
 // TestHandover_Timeout drains a voter while the only standby does not keep up.
-// After 15 seconds, the node must warn once, and stop with its vote.
+// At the deadline of Close, the node must warn once, and stop with its vote.
 func TestHandover_Timeout(t *testing.T) {
 	heavy.OrRace(t)
 	core, logs := observer.New(zap.WarnLevel)
@@ -373,13 +377,129 @@ func TestHandover_Timeout(t *testing.T) {
 		time.Sleep(3 * time.Second)
 
 		start := time.Now()
-		closeTogether(c.Nodes[2])
-		assert.Equal(t, 15*time.Second, time.Since(start).Round(time.Second))
+		assert.IsError(t, c.Nodes[2].Close(), chat.ErrHandoverFailed)
+		c.Nodes[2].Stop()
+		assert.Equal(t, 20*time.Second, time.Since(start).Round(time.Second))
 		assert.Equal(t, "n1 n2 n3", voterIDs(c))
 
 		warnings := formatLogs(t, logs.FilterMessageSnippet("stops without a handover"))
 		assert.Equal(t, 1, len(warnings), "%q", warnings)
 		assert.Contains(t, warnings[0], "no other server was ready")
+	})
+}
+
+// startSlowCopies returns a cluster with 100 messages from alice to herself, and
+// three new nodes that need about a minute for their copies.
+func startSlowCopies(t *testing.T, f *fleet) (old, successors []*chat.Node) {
+	t.Helper()
+	f.change = func(o *chat.Options) { o.Test.LogBytes = 8 << 10 }
+	old = f.startMembers(1)
+	alice := must.Get(old[0].Client(t.Context(), "alice"))
+	defer func() { must.Do(alice.Close()) }()
+	for range 100 {
+		data := make([]byte, 3000)
+		must.Get(rand.Read(data))
+		must.Get(alice.Send(t.Context(), client.ToUser("alice"), client.Draft{Text: base64.StdEncoding.EncodeToString(data)}))
+	}
+	time.Sleep(20 * time.Second) // for a snapshot
+
+	for from := 1; from <= 3; from++ {
+		for to := 4; to <= 6; to++ {
+			f.net.SetBandwidth(fleetHost(from), fleetHost(to), 80_000)
+		}
+	}
+	successors = f.start(4, 6)
+	for range 50 {
+		time.Sleep(100 * time.Millisecond)
+		for _, n := range successors {
+			status := n.Status()
+			assert.False(t, status.Ready)
+			assert.False(t, slices.ContainsFunc(status.Findings, func(f cluster.Finding) bool { return f.Critical }),
+				"%v", status.Findings)
+		}
+	}
+	return old, successors
+}
+
+// drainTogether drains and closes nodes, and returns the errors of Drain. Each Drain
+// must end before ctx.
+func drainTogether(ctx context.Context, nodes []*chat.Node) []error {
+	errs := make([]error, len(nodes))
+	var stops sync.WaitGroup
+	for i, n := range nodes {
+		stops.Go(func() {
+			errs[i] = n.Drain(ctx)
+			must.Do(ctx.Err())
+			must.Do(n.Close())
+		})
+	}
+	stops.Wait()
+	return errs
+}
+
+// TestHandover_SlowCopy stops all old nodes before the new ones are ready. With a
+// long deadline, nothing is lost.
+func TestHandover_SlowCopy(t *testing.T) {
+	heavy.OrRace(t)
+	runFleet(t, func(t *testing.T, f *fleet) {
+		old, successors := startSlowCopies(t, f)
+
+		start := time.Now()
+		assert.NoError(t, errors.Join(drainTogether(within(t, 5*time.Minute), old)...))
+		assert.True(t, time.Since(start) > 20*time.Second, "the copy took only %v", time.Since(start))
+
+		expectOneCluster(t, 10*time.Second, successors)
+		alice := must.Get(successors[0].Client(t.Context(), "alice"))
+		defer func() { must.Do(alice.Close()) }()
+		assert.Equal(t, 101, must.Get(alice.Send(t.Context(), client.ToUser("alice"), client.Draft{Text: "hi"})).Seq)
+	})
+}
+
+// TestHandover_UnfinishedCopy is TestHandover_SlowCopy with too little time. The
+// old nodes and the new ones must say that the old disks are needed.
+func TestHandover_UnfinishedCopy(t *testing.T) {
+	heavy.OrRace(t)
+	runFleet(t, func(t *testing.T, f *fleet) {
+		old, successors := startSlowCopies(t, f)
+
+		for _, err := range drainTogether(within(t, 5*time.Second), old) {
+			assert.IsError(t, err, chat.ErrHandoverFailed)
+			assert.Contains(t, err.Error(), "keep /data, which may have the only copy")
+		}
+		assert.Equal(t, 3, f.logs.FilterMessageSnippet("if it is killed meanwhile, keep its disk").Len())
+		assert.Equal(t, 3, f.logs.FilterMessageSnippet("stops without a handover").Len())
+
+		time.Sleep(time.Minute)
+		for _, n := range successors {
+			findings := n.Status().Findings
+			assert.Equal(t, 1, len(findings), "%v", findings)
+			assert.Equal(t, cluster.NoQuorum, findings[0].Code)
+			assert.Contains(t, findings[0].Fix, "start the earlier nodes with their disks")
+		}
+	})
+}
+
+// TestHandover_NoLeader: a voter that is cut off reports its failed handover. Nodes
+// that all stop report nothing.
+func TestHandover_NoLeader(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := chattest.New(t, 5)
+		n := c.Others(c.Leader())[0]
+		c.Isolate(n)
+		assert.IsError(t, n.Drain(within(t, time.Minute)), chat.ErrHandoverFailed)
+		n.Stop()
+		c.Heal()
+		n.Restart()
+		c.WaitStable()
+
+		for _, n := range c.Nodes {
+			stopAfterDrain(t, n, 6*time.Second)
+		}
+		for _, n := range c.Nodes {
+			n.Restart()
+		}
+		c.WaitStable()
+		closeTogether(c.Nodes...)
 	})
 }
 

@@ -62,7 +62,7 @@ const (
 // Findings about nodes that join or leave.
 const (
 	// WaitingForNodes means that a new node has not yet found the nodes with
-	// which it forms or joins a cluster.
+	// which it forms or joins a cluster, or the leader that sends it the data.
 	WaitingForNodes Code = "WAITING_FOR_NODES"
 	// SetupWrong means that other nodes respond, but that a mistake keeps a new
 	// node from forming or joining a cluster, such as a missing BootstrapExpect.

@@ -308,7 +308,11 @@ func (n *Node) Stop() {
 	n.cluster.t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
-	if err := n.Drain(ctx); err != nil {
+
+	// A test may stop any node, because the disk stays.
+	err := n.Drain(ctx)
+	onlyKeepsVote := errors.Is(err, chat.ErrHandoverFailed) && ctx.Err() == nil
+	if err != nil && !onlyKeepsVote {
 		n.cluster.t.Errorf("drain %s: %v", n.Name, err)
 	}
 	n.server.GracefulStop()

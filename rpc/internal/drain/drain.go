@@ -71,13 +71,13 @@ type Options struct {
 // Drainer drains one node. It is safe for concurrent use. Its goroutines are
 // Tunnels.Reverse and stepDownLoop.
 type Drainer struct {
-	options        Options
-	reverseOnce    sync.Once
-	announceOnce   sync.Once // for the log line of HandleServerShutdown
-	started        atomic.Bool
-	isHandoverOver atomic.Bool   // set when it has succeeded or was given up
-	done           chan struct{} // closed when the first call of Drain returns
-	transferring   chan struct{} // one slot; held by TransferLeadership
+	options      Options
+	handover     *handover
+	reverseOnce  sync.Once
+	announceOnce sync.Once // for the log line of HandleServerShutdown
+	started      atomic.Bool
+	done         chan struct{} // closed when the first call of Drain returns
+	transferring chan struct{} // one slot; held by TransferLeadership
 
 	ctx        context.Context // canceled by Close and Abort
 	cancel     context.CancelFunc
@@ -88,13 +88,23 @@ type Drainer struct {
 func New(o Options) *Drainer {
 	d := &Drainer{options: o, done: make(chan struct{}), transferring: make(chan struct{}, 1)}
 	d.ctx, d.cancel = context.WithCancel(context.Background())
+	d.handover = &handover{options: o, aborted: d.ctx.Done()}
 	return d
 }
 
 // Drain sends the users away, hands the leader's work and the vote over, and
 // releases the application's servers. The node continues as a follower. Later
-// calls wait for the first call or for the end of ctx, and return nil.
+// calls wait for the first call or for the end of ctx.
 func (d *Drainer) Drain(ctx context.Context) error {
+	err := d.drain(ctx)
+	if err = errors.Join(d.handover.takeError(), err); err != nil {
+		return fmt.Errorf("chat: drain: %w", err)
+	}
+	return nil
+}
+
+// drain leaves the error of the handover for a call of the application.
+func (d *Drainer) drain(ctx context.Context) error {
 	// A context that is already canceled is usually the one whose end has begun
 	// the shutdown, and so says nothing about the time that is left.
 	if errors.Is(ctx.Err(), context.Canceled) {
@@ -125,38 +135,14 @@ func (d *Drainer) Drain(ctx context.Context) error {
 	err := d.TransferLeadership(ctx)
 	d.goroutines.Go(d.stepDownLoop)
 	if o.Membership.MayHandOver() {
-		d.awaitHandover(ctx)
+		forHandover, cancelHandover := context.WithTimeout(ctx, timeForHandover(ctx))
+		defer cancelHandover()
+		d.handover.await(forHandover)
 		err = d.TransferLeadership(ctx) // the first successor may have got its vote only now
 	}
 	o.Tunnels.StopAccepting()
 	waitUntil(forUsers, usersGone)
-
-	if err = cmp.Or(context.Cause(ctx), err); err != nil {
-		return fmt.Errorf("chat: drain: %w", err)
-	}
-	return nil
-}
-
-// awaitHandover waits until the node can stop without taking a vote with it
-// that another server could have. A handover that fails is no error of the
-// shutdown: the leader replaces the voter afterwards, if it has a quorum.
-func (d *Drainer) awaitHandover(ctx context.Context) {
-	o := d.options
-	if d.isHandoverOver.Load() || o.Machine.Replica.Err() != nil {
-		return
-	}
-
-	err := o.Membership.AwaitHandover(ctx)
-	if ctx.Err() != nil {
-		return // Close tries again
-	}
-	d.isHandoverOver.Store(true)
-
-	// Without a leader, the other nodes have probably stopped, too.
-	if err != nil && !errors.Is(err, chaterr.ErrNoLeader) {
-		o.Logger.Warn("this node stops without a handover of its vote; start it again unless the others have a leader",
-			zap.Error(err))
-	}
+	return cmp.Or(context.Cause(ctx), err)
 }
 
 // HandleServerShutdown is called before the tunnels end together with their
@@ -181,7 +167,7 @@ func (d *Drainer) HandleServerShutdown() {
 	if d.options.Machine.Replica.Leading() {
 		wait.Sleep(ctx, shutdownSpread)
 	}
-	_ = d.Drain(ctx) // Close tries again
+	_ = d.drain(ctx) // Close tries again
 }
 
 // reverse keeps the node reachable without a listener, until Close.
@@ -288,7 +274,8 @@ func (d *Drainer) Abort() { d.cancel() }
 
 // Close drains the node if necessary, rejects all calls, flushes the continuous
 // backup, and releases the bucket. It waits for nothing if the node has failed.
-// The error is that of [fsm.Machine.FinishBackup]. Call Close once.
+// The error is that of [fsm.Machine.FinishBackup], and that of the handover unless
+// Drain has returned it. Call Close once.
 func (d *Drainer) Close() (err error) {
 	o := d.options
 	isAborted := d.ctx.Err() != nil
@@ -303,10 +290,10 @@ func (d *Drainer) Close() (err error) {
 		defer cancel()
 		_ = run(ctx)
 	}
-	step(closeTimeout, d.Drain)
+	step(closeTimeout, d.drain)
 	step(transferTimeout, func(ctx context.Context) error { // if Drain has run out of time
 		err := d.TransferLeadership(ctx)
-		d.awaitHandover(ctx)
+		d.handover.await(ctx)
 		return err
 	})
 	step(callTimeout, o.Service.Drain)
@@ -318,6 +305,10 @@ func (d *Drainer) Close() (err error) {
 	d.cancel()
 	<-d.done
 	d.goroutines.Wait()
+
+	if failure := d.handover.takeError(); failure != nil && !isAborted {
+		err = errors.Join(fmt.Errorf("chat: close: %w", failure), err)
+	}
 	return err
 }
 

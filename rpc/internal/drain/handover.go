@@ -1,0 +1,106 @@
+package drain
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"go.uber.org/zap"
+
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/base/wait"
+)
+
+const (
+	// defaultHandoverTime limits the handover of a Drain without a deadline.
+	defaultHandoverTime = 15 * time.Second
+
+	// maxReserve is the most time that a handover leaves to the rest of the
+	// shutdown.
+	maxReserve = 15 * time.Second
+
+	// slowHandover is the time after which the node warns. It is longer than an
+	// ordinary handover, and shorter than the five seconds after which a platform
+	// may kill the process.
+	slowHandover = 4 * time.Second
+)
+
+// timeForHandover returns nine tenths of the time that a Drain has left, or more.
+// A successor may need minutes for its copy, and this node may have the last one.
+func timeForHandover(ctx context.Context) time.Duration {
+	deadline, ok := ctx.Deadline()
+	if !ok {
+		return defaultHandoverTime
+	}
+	left := time.Until(deadline)
+	return left - min(left/10, maxReserve)
+}
+
+// handover waits until the node's vote has moved. It reports a failure once to the
+// log, and once to the application. It is safe for concurrent use.
+type handover struct {
+	options Options
+	aborted <-chan struct{}
+
+	mu         sync.Mutex // guards the fields below
+	isOver     bool       // another attempt would not help
+	hasFailed  bool
+	unreported error
+}
+
+// await makes one attempt, which lasts at most until ctx ends.
+func (h *handover) await(ctx context.Context) {
+	o := h.options
+	h.mu.Lock()
+	isOver := h.isOver
+	h.mu.Unlock()
+	if isOver || wait.IsClosed(h.aborted) || o.Machine.Replica.Err() != nil {
+		return
+	}
+
+	warning := time.AfterFunc(slowHandover, func() {
+		o.Logger.Warn("this node waits until other servers have all data and its vote; "+
+			"if it is killed meanwhile, keep its disk", zap.String("dir", o.Machine.Dir.Path()))
+	})
+	err := o.Membership.AwaitHandover(ctx)
+	wasSlow := !warning.Stop()
+	if err != nil {
+		err = fmt.Errorf("%w: %w; keep %s, which may have the only copy of the data, "+
+			"and start the node again unless the other nodes are ready",
+			chaterr.ErrHandoverFailed, err, o.Machine.Dir.Path())
+	}
+
+	switch hadFailed := h.record(err); {
+	case err != nil && !hadFailed:
+		o.Logger.Warn("this node stops without a handover of its vote; keep its disk", zap.Error(err))
+	case err == nil && (hadFailed || wasSlow):
+		o.Logger.Info("this node no longer waits for a handover of its vote")
+	}
+}
+
+// record stores the result of an attempt, and reports whether an earlier attempt
+// has failed.
+func (h *handover) record(err error) (hadFailed bool) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+
+	hadFailed = h.hasFailed
+	h.hasFailed = err != nil
+	h.isOver = err == nil || errors.Is(err, chaterr.ErrNoLeader)
+	if err == nil || !hadFailed {
+		h.unreported = err
+	}
+	return hadFailed
+}
+
+// takeError returns the error of a failed handover, but only to the first caller.
+func (h *handover) takeError() error {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+
+	err := h.unreported
+	h.unreported = nil
+	return err
+}
