@@ -117,7 +117,7 @@ func TestRequestJoin_OldMetadata(t *testing.T) {
 			Logger:      zap.NewNop(),
 		})
 		m.options.AddressBook.setAlive(nodeinfo.Info{ID: "b", Address: "b:1", ClusterID: clusterID})
-		if err := m.requestJoin(); (err == nil) != asks {
+		if err := m.requestJoin(m.ctx); (err == nil) != asks {
 			t.Errorf("with a node of cluster %q: got %v", clusterID, err)
 		}
 	}

@@ -28,6 +28,7 @@ import (
 	"example.com/chat/fsm"
 	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/internal/base/metrics"
+	"example.com/chat/internal/base/wait"
 	"example.com/chat/internal/peer"
 	"example.com/chat/internal/state"
 	"example.com/chat/membership"
@@ -447,21 +448,38 @@ func (s *Server) Leave(ctx context.Context) error {
 	s.drainer.FinishWork(ctx)             // the removal of a leader would cancel it
 	_ = s.drainer.TransferLeadership(ctx) // the removal retries
 
-	remove := func() error { return s.Admin().RemoveServers(ctx, s.options.NodeID) }
-	isTemporary := func(err error) bool {
-		return errors.Is(err, chaterr.ErrNoLeader) || errors.Is(err, chaterr.ErrUnknownOutcome)
-	}
-	err := remove()
-	for isTemporary(err) && ctx.Err() == nil {
-		select {
-		case <-time.After(200 * time.Millisecond): // for an election
-			err = remove()
-		case <-ctx.Done():
+	err := s.removeSelf(ctx)
+	return errors.Join(err, s.Drain(ctx))
+}
+
+// removeSelf retries tryRemoval during an election, and while the node joins.
+func (s *Server) removeSelf(ctx context.Context) error {
+	for {
+		err := s.tryRemoval(ctx)
+		isTemporary := errors.Is(err, chaterr.ErrNoLeader) || errors.Is(err, chaterr.ErrUnknownOutcome) ||
+			errors.Is(err, errRejoined)
+		if !isTemporary || !wait.Sleep(ctx, 200*time.Millisecond) {
+			return err
 		}
 	}
-	if errors.Is(err, chaterr.ErrNoSuchServer) || errors.Is(err, chaterr.ErrNodeRemoved) {
-		err = nil // an earlier attempt or an operator has removed the node
+}
+
+var errRejoined = errors.New("chat: leave: the node has joined its cluster again; remove its server")
+
+func (s *Server) tryRemoval(ctx context.Context) error {
+	err := s.Admin().RemoveServers(ctx, s.options.NodeID)
+	if !errors.Is(err, chaterr.ErrNoSuchServer) && !errors.Is(err, chaterr.ErrNodeRemoved) {
+		return err
 	}
 
-	return errors.Join(err, s.Drain(ctx))
+	// An earlier attempt or an operator has removed the node. But an operator may
+	// have kept it since, and it would then join again.
+	switch isRemoved, err := s.options.Membership.ConfirmRemoval(ctx); {
+	case err != nil:
+		return fmt.Errorf("chat: leave: confirm the removal: %w", err)
+	case !isRemoved:
+		return errRejoined
+	default:
+		return nil
+	}
 }

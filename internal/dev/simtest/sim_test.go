@@ -95,7 +95,7 @@ var schedules = []struct {
 // regressions has the seeds that have found a fault, by schedule.
 var regressions = map[string][]uint64{
 	"faults":         {965},
-	"operators":      {270101000004},
+	"operators":      {270101000004, 880105092},
 	"fleets":         {420741, 421094, 430128, 450188},
 	"bootstrapNodes": {1, 2},
 }
