@@ -1,6 +1,9 @@
 package simnet
 
-import "time"
+import (
+	"net"
+	"time"
+)
 
 // linkLoad is the bandwidth and the traffic of one direction of a link.
 type linkLoad struct {
@@ -17,6 +20,10 @@ func (n *Net) SetBandwidth(a, b string, bitsPerSecond int) {
 	n.loadLocked(Addr(a), Addr(b)).bitsPerSecond = bitsPerSecond
 	n.loadLocked(Addr(b), Addr(a)).bitsPerSecond = bitsPerSecond
 }
+
+// Of returns the network of one of its connections. It is for tests whose network
+// belongs to package chattest.
+func Of(c net.Conn) *Net { return c.(*conn).net }
 
 // DeliveredBytes returns the number of bytes that a host has read from all its
 // connections with another host.

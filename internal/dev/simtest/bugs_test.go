@@ -45,6 +45,8 @@ func TestSimulation_FindsBugs(t *testing.T) {
 	)
 	alternates := append(edit("rpc/client/endpoints.go", "if timedOut || now.Sub(start) >= steadyRetryDelay {", "if false {"),
 		edit("rpc/client/endpoints.go", "return ep.isDown || ep.isSilent", "return false")...)
+	readyAfterMove := append(edit("membership/membership.go", "(isListed && m.options", "(isServer && m.options"),
+		edit("membership/membership.go", `problem == "" && m.hasMoved()`, "false")...)
 	for name, tt := range map[string]struct {
 		edits               []mutant.Edit
 		schedule, violation string
@@ -62,10 +64,13 @@ func TestSimulation_FindsBugs(t *testing.T) {
 		"a client rarely asks for the nodes":                  {edit("rpc/client/discovery.go", "= 8 * time.Second", "= 10 * time.Minute"), "fleets", "a send of the user|the user has received"},
 		"the voters ignore the zones":                         {edit("membership/serverchange.go", `isBeside := s.Zone != ""`, `isBeside := s.Zone == ""`), "fleets", "not spread"},
 		"a client alternates between silent nodes":            {alternates, "fleets", "a send of the user"},
+		"a voter stops before a standby votes":                {edit("membership/handover.go", "if hasStepIf(responds) || hasStepIf(mayRespond) {", "if false && hasStepIf(responds) && hasStepIf(mayRespond) {"), "fleetsWithData", "a send of the user|not ready"},
+		"a node is ready at an unknown address":               {readyAfterMove, "fleetsWithData", "a send"},
+		"a drain ignores its deadline":                        {edit("rpc/internal/drain/handover.go", "if !ok {", "if ok || !ok {"), "fleetsWithData", "not ready"},
 		"a removed server returns":                            {edit("membership/join.go", isMarked, "if false {"), "operators", "is a server again"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			mutant.Expect(t, tt.edits, tt.violation, "-tags", "heavy", "-run", "TestSimulation$/"+tt.schedule)
+			mutant.Expect(t, tt.edits, tt.violation, "-tags", "heavy", "-run", "TestSimulation$/"+tt.schedule+"$")
 		})
 	}
 }

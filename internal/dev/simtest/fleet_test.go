@@ -100,24 +100,33 @@ func count[T any](all []T, matches func(T) bool) int {
 // scaleTo starts new nodes together, and waits only until they are ready.
 func (s *simulation) scaleTo(size int) {
 	first := len(s.members)
-	for len(s.members) < size {
-		n := s.add(fmt.Sprintf("n%d", len(s.Nodes)+1), false)
-		s.log("%s joins in %s", n.Name, n.Options.Zone)
-		s.members = append(s.members, n)
-	}
-
+	s.startUpTo(size)
 	s.awaitReady()
 	for _, n := range s.members[first:] {
 		s.joined[n] = time.Now()
 	}
 }
 
+func (s *simulation) startUpTo(size int) {
+	for len(s.members) < size {
+		n := s.add(fmt.Sprintf("n%d", len(s.Nodes)+1), false)
+		s.log("%s joins in %s", n.Name, n.Options.Zone)
+		s.members = append(s.members, n)
+		s.slowDownCopy(n)
+	}
+}
+
 // awaitReady waits until the members that run pass a readiness probe.
 func (s *simulation) awaitReady() {
+	limit := availableWithin
+	if s.slowNet != nil {
+		limit = copiedWithin
+	}
+
 	isStarting := func(n *chattest.Node) bool { return n.Node != nil && !n.Status().Ready }
 	for begin := time.Now(); slices.ContainsFunc(s.members, isStarting); time.Sleep(50 * time.Millisecond) {
-		if time.Since(begin) > availableWithin {
-			s.history.recordViolation("the nodes are not ready after %v\n%s", availableWithin, s.Cluster)
+		if time.Since(begin) > limit {
+			s.history.recordViolation("the nodes are not ready after %v\n%s", limit, s.Cluster)
 			return
 		}
 	}

@@ -29,6 +29,7 @@ import (
 	"example.com/chat"
 	"example.com/chat/fsm/bucket/buckettest"
 	"example.com/chat/internal/dev/randomized"
+	"example.com/chat/internal/dev/simnet"
 	"example.com/chat/membership/cluster"
 	"example.com/chat/rpc/chattest"
 )
@@ -66,12 +67,13 @@ type simulation struct {
 	user         *user
 	platform     *rand.Rand                   // for later additions, so that the regressions keep their schedules
 	joined       map[*chattest.Node]time.Time // when a node was first ready; zero for the first nodes
+	slowNet      *simnet.Net                  // nil unless copies are slow
 }
 
 // singleNode stands for one node that no other node joins.
 const singleNode = 0
 
-// schedules are what TestSimulation runs. Each of those after the first five
+// schedules are what TestSimulation runs. Each of those after the first six
 // repeats one situation that was dangerous once, or adds a bucket.
 var schedules = []struct {
 	name string
@@ -85,6 +87,7 @@ var schedules = []struct {
 	{"operators", []int{1, 3, 5}, (*simulation).runOperators},
 	{"recoveries", []int{singleNode, 3, singleNode, 3, 5}, (*simulation).runRecoveries},
 	{"fleets", []int{3}, (*simulation).runFleets},
+	{"fleetsWithData", []int{3}, (*simulation).runFleetsWithData},
 	{"failovers", []int{3}, (*simulation).runFailovers},
 	{"duplicates", []int{3}, (*simulation).runDuplicates},
 	{"replacements", []int{3}, (*simulation).runReplacements},
@@ -108,7 +111,7 @@ var regressions = map[string][]uint64{
 func TestSimulation(t *testing.T) {
 	for i, schedule := range schedules {
 		seeds := randomized.Seeds{Count: defaultSeeds, Regressions: regressions[schedule.name], Parallel: true}
-		if i > 4 {
+		if i > 5 {
 			seeds.Count = 1
 		}
 
@@ -138,7 +141,7 @@ func simulate(t *testing.T, seed uint64, bootstrapNodes int, name string, schedu
 		stalls:  map[*chattest.Node]func(){},
 		joined:  map[*chattest.Node]time.Time{},
 
-		isUnattended: name == "fleets",
+		isUnattended: strings.HasPrefix(name, "fleets"),
 		platform:     rand.New(rand.NewPCG(seed, 1)),
 	}
 	s.load = newLoad(s.history, seed)

@@ -184,11 +184,7 @@ func (s *simulation) addresses() []string {
 // move starts a node again on another host, with its disk.
 func (s *simulation) move(n *chattest.Node) {
 	s.kill(n)
-	s.hosts++
-	host := fmt.Sprintf("host%d", s.hosts)
-	s.log("move %s to %s", n.Name, host)
-	n.Move(host)
-	s.addFirewall(&n.Options)
+	s.giveNewAddress(n)
 	s.start([]*chattest.Node{n})
 }
 
@@ -248,8 +244,7 @@ func (s *simulation) loseDisk(n *chattest.Node) {
 
 	s.kill(n)
 	s.sleep(15 * time.Second)
-	s.log("empty the disk of %s", n.Name)
-	n.Wipe()
+	s.giveEmptyDisk(n)
 	if n.Options.BootstrapExpect == 1 {
 		if s.rng.IntN(2) == 0 {
 			s.formSplitBrain(n)

@@ -38,7 +38,8 @@ type user struct {
 	work   sync.WaitGroup
 	turn   chan struct{} // one slot; held during a send or a pause
 
-	sent     int64 // guarded by turn
+	sent     int64         // guarded by turn
+	slowest  time.Duration // of the sends; guarded by turn
 	received atomic.Int64
 
 	// A node that crashes cannot name its successors. If those have joined only
@@ -100,9 +101,21 @@ func (u *user) send() {
 	defer cancel()
 
 	u.sent++
+	start := time.Now()
 	if _, err := u.client.Send(ctx, client.ToUser("bob"), client.Draft{Text: fmt.Sprint(u.sent)}); err != nil {
 		u.sim.history.recordViolation("a send of the user has failed: %v", err)
 	}
+	u.slowest = max(u.slowest, time.Since(start))
+}
+
+// takeSlowest returns the time of the slowest send since its last call.
+func (u *user) takeSlowest() time.Duration {
+	u.pause()
+	defer u.resume()
+
+	slowest := u.slowest
+	u.slowest = 0
+	return slowest
 }
 
 func (u *user) pause()  { u.turn <- struct{}{} }
