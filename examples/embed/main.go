@@ -187,7 +187,7 @@ func openBucket(dir string) (chat.Bucket, error) {
 
 // newServer creates the gRPC server of the shop. Its health service reports
 // chat under the name "chat", so the shop itself stays available while chat is
-// not ready.
+// not ready. A deployment of several nodes must wait for that name.
 func (s *shop) newServer(opts ...grpc.ServerOption) *grpc.Server {
 	// By default, a client that never sends a byte delays a stop by two
 	// minutes.

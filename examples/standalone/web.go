@@ -133,8 +133,8 @@ func parseOrigins(text string) (origins []string, err error) {
 }
 
 // awaitsVote reports whether the cluster needs the node as its next voter. A
-// script that restarts one node after the other must not stop the next node
-// until this node votes.
+// graceful stop of the next node would wait for that vote, but a script may also
+// kill that node.
 func awaitsVote(s cluster.Status) bool {
 	const maxVoters = 5 // the default of Options.MaxVoters
 	needsVoter := s.Voters%2 == 0 && s.Voters < maxVoters

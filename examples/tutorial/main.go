@@ -43,6 +43,7 @@ func main() {
 
 	mux := http.NewServeMux()
 	mux.Handle("/chat/", node.Handler("/chat/"))
+	mux.Handle("GET /health", checkHealth(node))
 	site := &http.Server{Addr: cmp.Or(os.Getenv("ADDRESS"), "localhost:8001"), Handler: mux}
 	site.Handler = withUser(mux)
 	mux.HandleFunc("GET /login/{user}", logIn)

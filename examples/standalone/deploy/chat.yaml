@@ -27,7 +27,7 @@ spec:
   serviceName: chat-nodes
   replicas: 3
   podManagementPolicy: Parallel # the default never starts the second pod, because the first one waits for it
-  minReadySeconds: 10 # a node with an empty disk becomes a voter before an update restarts the next one
+  minReadySeconds: 10 # load balancers add a pod before an update stops the next one
   selector: {matchLabels: {app: chat}}
   template:
     metadata: {labels: {app: chat}}
@@ -69,7 +69,7 @@ spec:
             - secretRef: {name: chat-backend, optional: true} # the secrets of examples/docs/howto/backend.md
           ports: [{name: chat, containerPort: 8443}, {name: metrics, containerPort: 9100}]
           startupProbe: {httpGet: {path: /livez, port: chat}, periodSeconds: 5, failureThreshold: 720} # one hour
-          readinessProbe: {httpGet: {path: /readyz, port: chat}, periodSeconds: 5}
+          readinessProbe: {httpGet: {path: /readyz, port: chat}, periodSeconds: 5} # not /livez: an update must wait until the pod has all data
           livenessProbe: {httpGet: {path: /livez, port: chat}, periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 6}
           lifecycle: {preStop: {sleep: {seconds: 5}}} # load balancers remove the pod first
           resources: {requests: {cpu: 250m, memory: 512Mi}, limits: {memory: 4Gi}} # a node closes connections before it reaches the limit

@@ -198,10 +198,14 @@ func TestTutorial_Runs(t *testing.T) {
 		c.Stderr = t.Output()
 		assert.NoError(t, c.Start())
 		s.nodes = append(s.nodes, c)
+		if len(s.nodes) == 1 {
+			s.fetch("alice", "GET", ":8001/", "", "")
+			assert.Equal(t, http.StatusServiceUnavailable, s.statusOf(":8001/health"))
+		}
 	}
-	s.fetch("alice", "GET", ":8001/chat/ready", "", "")
-	s.fetch("sam", "GET", ":8002/chat/ready", "", "")
-	s.fetch("sam", "GET", ":8003/chat/ready", "", "")
+	for _, port := range []string{":8001", ":8002", ":8003"} {
+		s.fetch("", "GET", port+"/health", "", "")
+	}
 
 	key := s.fetch("alice", "POST", ":8001/orders", "", `<chat-room room-key="(order:\w+)"`)
 	id := s.fetch("alice", "PUT", ":8001/chat/files/list.txt", "tea", `chat-file:(\w+)`)
@@ -213,6 +217,17 @@ func TestTutorial_Runs(t *testing.T) {
 	s.kill(1)
 	s.fetch("sam", "POST", ":8002/chat/raftchat.v1.MessageService/ListMessages", target+"}", "Order placed")
 	s.fetch("sam", "GET", ":8003/chat/files/"+id, "", "^tea$")
+}
+
+// statusOf returns the status of one GET request.
+func (s *shell) statusOf(portAndPath string) int {
+	s.t.Helper()
+	r, err := http.NewRequestWithContext(s.t.Context(), http.MethodGet, "http://localhost"+s.replacePorts(portAndPath), nil)
+	assert.NoError(s.t, err)
+	response, err := http.DefaultClient.Do(r)
+	assert.NoError(s.t, err)
+	_ = response.Body.Close() // not read
+	return response.StatusCode
 }
 
 // fetch retries a request of a user of the shop until it succeeds and its
