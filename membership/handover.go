@@ -192,14 +192,17 @@ func hasChangeLeft(servers []serverState, maxVoters int) bool {
 		for i, s := range servers {
 			soon[i].Answers = works(s)
 			soon[i].Ready = works(s)
+			if works(s) {
+				soon[i].Silence = 0
+			}
 		}
 		_, _, ok := planChange(soon, "", maxVoters)
 		return ok
 	}
 
-	// A server that has missed a call or two may only be busy with its copy.
+	patience := findPatience(servers)
 	responds := func(s serverState) bool { return s.Answers }
-	mayRespond := func(s serverState) bool { return s.Answers || (s.Silence == 0 && !s.Draining) }
+	mayRespond := func(s serverState) bool { return s.Answers || (s.Silence <= patience && !s.Draining) }
 	if hasStepIf(responds) || hasStepIf(mayRespond) {
 		return true
 	}
@@ -208,4 +211,23 @@ func hasChangeLeft(servers []serverState, maxVoters int) bool {
 	marked := slices.Clone(servers)
 	markAway(marked, maxVoters)
 	return slices.ContainsFunc(marked, func(s serverState) bool { return s.Voter && s.isAway })
+}
+
+// findPatience returns the longest Silence with which a server still counts as a
+// successor. That is usually 0, which allows for the call or two that a server
+// misses while it is busy with its copy. But if the draining voters would end the
+// quorum, they wait for each server that was not dead when they began to drain.
+func findPatience(servers []serverState) (patience time.Duration) {
+	after := slices.Clone(servers)
+	for i, s := range servers {
+		if s.Voter && s.Draining && s.Answers {
+			after[i].Answers = false
+			patience = max(patience, s.DrainingFor+deadAfter)
+		}
+	}
+
+	if toleratedFailures(after) >= 0 {
+		return 0
+	}
+	return patience
 }

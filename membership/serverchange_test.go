@@ -369,20 +369,23 @@ func TestPlanChange_LowDisks(t *testing.T) {
 }
 
 // parseServers reads a cluster such as "A B! c~". An upper-case server votes, "!"
-// drains, "-" has little disk space, "~" is catching up, "?" has missed a call, and
-// "x" has failed.
+// drains, "-" has little disk space, "~" is catching up, "?" has missed a call, "f"
+// has just failed, and "x" has failed long ago.
 func parseServers(cluster string) (servers []serverState) {
 	for text := range strings.FieldsSeq(cluster) {
 		id, marks := text[:1], text[1:]
 		s := serverState{
 			Server:      nodeinfo.Server{ID: id, ServerID: id, Voter: id < "a"},
-			Answers:     !strings.ContainsAny(marks, "?x"),
-			Ready:       !strings.ContainsAny(marks, "~?x"),
+			Answers:     !strings.ContainsAny(marks, "?fx"),
+			Ready:       !strings.ContainsAny(marks, "~?fx"),
 			LowDisk:     strings.Contains(marks, "-"),
 			Draining:    strings.Contains(marks, "!"),
 			DrainingFor: returnWait,
 		}
-		if strings.Contains(marks, "x") {
+		switch {
+		case strings.Contains(marks, "f"):
+			s.Silence = 5 * time.Second
+		case strings.Contains(marks, "x"):
 			s.Silence = time.Hour
 		}
 		servers = append(servers, s)

@@ -219,7 +219,10 @@ func startOnHTTPServers(
 		chattest.WithOptions(func(_ int, o *chat.Options) { setDial(o) }))
 	c := chattest.Start(t, 3, opts...)
 	for len(c.Nodes) < nodes {
-		c.Add(setDial)
+		c.Add(func(o *chat.Options) {
+			setDial(o)
+			o.DiskTimeout = c.Nodes[0].Options.DiskTimeout
+		})
 	}
 
 	sites := map[*chattest.Node]*http.Server{}

@@ -403,11 +403,7 @@ func startSlowCopies(t *testing.T, f *fleet) (old, successors []*chat.Node) {
 	}
 	time.Sleep(20 * time.Second) // for a snapshot
 
-	for from := 1; from <= 3; from++ {
-		for to := 4; to <= 6; to++ {
-			f.net.SetBandwidth(fleetHost(from), fleetHost(to), 80_000)
-		}
-	}
+	forLinksToSuccessors(func(a, b string) { f.net.SetBandwidth(a, b, 80_000) })
 	successors = f.start(4, 6)
 	for range 50 {
 		time.Sleep(100 * time.Millisecond)
@@ -419,6 +415,14 @@ func startSlowCopies(t *testing.T, f *fleet) (old, successors []*chat.Node) {
 		}
 	}
 	return old, successors
+}
+
+func forLinksToSuccessors(change func(a, b string)) {
+	for from := 1; from <= 3; from++ {
+		for to := 4; to <= 6; to++ {
+			change(fleetHost(from), fleetHost(to))
+		}
+	}
 }
 
 // drainTogether drains and closes nodes, and returns the errors of Drain. Each Drain
@@ -438,11 +442,13 @@ func drainTogether(ctx context.Context, nodes []*chat.Node) []error {
 }
 
 // TestHandover_SlowCopy stops all old nodes before the new ones are ready. With a
-// long deadline, nothing is lost.
+// long deadline, nothing is lost, even if the network interrupts the copy.
 func TestHandover_SlowCopy(t *testing.T) {
 	heavy.OrRace(t)
 	runFleet(t, func(t *testing.T, f *fleet) {
 		old, successors := startSlowCopies(t, f)
+		time.AfterFunc(3*time.Second, func() { forLinksToSuccessors(f.net.Cut) })
+		time.AfterFunc(13*time.Second, f.net.HealAll)
 
 		start := time.Now()
 		assert.NoError(t, errors.Join(drainTogether(within(t, 5*time.Minute), old)...))
@@ -477,6 +483,28 @@ func TestHandover_UnfinishedCopy(t *testing.T) {
 			assert.Contains(t, findings[0].Fix, "start the earlier nodes with their disks")
 		}
 	})
+}
+
+// TestHandover_DeadlineAfterShutdown: the deadline of Drain also counts if the
+// shutdown of the HTTP server has begun the drain. The standby needs 25 seconds.
+func TestHandover_DeadlineAfterShutdown(t *testing.T) {
+	heavy.OrRace(t)
+	for deadline, want := range map[time.Duration]error{5 * time.Second: chat.ErrHandoverFailed, time.Minute: nil} {
+		synctest.Test(t, func(t *testing.T) {
+			c, sites := startOnHTTPServers(t, 4, chattest.WithOptions(func(_ int, o *chat.Options) { o.DiskTimeout = time.Hour }))
+			must.Do(c.Leader().Admin().TransferLeadership(t.Context(), "n1"))
+			stall := within(t, 28*time.Second)
+			c.Nodes[3].Options.Test.Disk.SetWriteFault(func() error { <-stall.Done(); return nil })
+			c.Client("alice", c.Nodes[0])
+			time.Sleep(3 * time.Second)
+
+			n := c.Nodes[2]
+			go func() { _ = sites[n].Shutdown(t.Context()) }()
+			time.Sleep(10 * time.Millisecond)
+			assert.IsError(t, n.Drain(within(t, deadline)), want)
+			assert.Equal(t, want == nil, voterIDs(c) == "n1 n2 n4")
+		})
+	}
 }
 
 // TestHandover_NoLeader: a voter that is cut off reports its failed handover. Nodes

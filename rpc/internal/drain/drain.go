@@ -74,9 +74,10 @@ type Drainer struct {
 	options      Options
 	handover     *handover
 	reverseOnce  sync.Once
-	announceOnce sync.Once // for the log line of HandleServerShutdown
+	announceOnce sync.Once   // for the log line of HandleServerShutdown
+	isRequested  atomic.Bool // the application has called Drain
 	started      atomic.Bool
-	done         chan struct{} // closed when the first call of Drain returns
+	done         chan struct{} // closed when the first call of drain returns
 	transferring chan struct{} // one slot; held by TransferLeadership
 
 	ctx        context.Context // canceled by Close and Abort
@@ -94,17 +95,8 @@ func New(o Options) *Drainer {
 
 // Drain sends the users away, hands the leader's work and the vote over, and
 // releases the application's servers. The node continues as a follower. Later
-// calls wait for the first call or for the end of ctx.
+// calls wait for the first call or for the end of ctx, and return nil.
 func (d *Drainer) Drain(ctx context.Context) error {
-	err := d.drain(ctx)
-	if err = errors.Join(d.handover.takeError(), err); err != nil {
-		return fmt.Errorf("chat: drain: %w", err)
-	}
-	return nil
-}
-
-// drain leaves the error of the handover for a call of the application.
-func (d *Drainer) drain(ctx context.Context) error {
 	// A context that is already canceled is usually the one whose end has begun
 	// the shutdown, and so says nothing about the time that is left.
 	if errors.Is(ctx.Err(), context.Canceled) {
@@ -113,13 +105,31 @@ func (d *Drainer) drain(ctx context.Context) error {
 		defer cancel()
 	}
 
+	if d.isRequested.Swap(true) {
+		waitUntil(ctx, d.done)
+		return nil
+	}
+	ctx, cancel := d.untilClose(ctx)
+	defer cancel()
+
+	// HandleServerShutdown may have begun, without knowing this deadline.
+	if d.started.Load() {
+		d.awaitHandover(ctx)
+	}
+	err := d.drain(ctx)
+	if err = errors.Join(d.handover.takeError(), err); err != nil {
+		return fmt.Errorf("chat: drain: %w", err)
+	}
+	return nil
+}
+
+// drain takes the steps of Drain once. ctx must end with Close.
+func (d *Drainer) drain(ctx context.Context) error {
 	if d.started.Swap(true) {
 		waitUntil(ctx, d.done)
 		return nil
 	}
 	defer close(d.done)
-	ctx, cancel := d.untilClose(ctx)
-	defer cancel()
 
 	o := d.options
 	usersGone := o.Service.DrainUsers()
@@ -135,14 +145,18 @@ func (d *Drainer) drain(ctx context.Context) error {
 	err := d.TransferLeadership(ctx)
 	d.goroutines.Go(d.stepDownLoop)
 	if o.Membership.MayHandOver() {
-		forHandover, cancelHandover := context.WithTimeout(ctx, timeForHandover(ctx))
-		defer cancelHandover()
-		d.handover.await(forHandover)
+		d.awaitHandover(ctx)
 		err = d.TransferLeadership(ctx) // the first successor may have got its vote only now
 	}
 	o.Tunnels.StopAccepting()
 	waitUntil(forUsers, usersGone)
 	return cmp.Or(context.Cause(ctx), err)
+}
+
+func (d *Drainer) awaitHandover(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, timeForHandover(ctx))
+	defer cancel()
+	d.handover.await(ctx)
 }
 
 // HandleServerShutdown is called before the tunnels end together with their
