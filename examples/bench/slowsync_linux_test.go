@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/alecthomas/assert/v2"
+
+	"example.com/chat/internal/dev/need"
 )
 
 // TestWithSlowSync: a process that the function starts inherits the delay, as
@@ -31,7 +33,7 @@ func TestWithSlowSync(t *testing.T) {
 		return err
 	})
 	if err != nil && strings.HasPrefix(err.Error(), "delay syncs") {
-		t.Skip(err)
+		need.System(t, err)
 	}
 
 	assert.NoError(t, err, "%s", output)

@@ -21,6 +21,7 @@ import (
 	"example.com/chat/examples/internal/config"
 	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/dev/must"
+	"example.com/chat/internal/dev/need"
 	"example.com/chat/internal/dev/testport"
 	"example.com/chat/membership/cluster"
 	"example.com/chat/rpc/admin"
@@ -33,9 +34,7 @@ import (
 func mountSmallDisk(t *testing.T, size string) string {
 	t.Helper()
 	dir := t.TempDir()
-	if err := unix.Mount("tmpfs", dir, "tmpfs", 0, "size="+size); err != nil {
-		t.Skipf("cannot mount a file system: %v", err)
-	}
+	need.Root(t, unix.Mount("tmpfs", dir, "tmpfs", 0, "size="+size))
 	t.Cleanup(func() {
 		if err := unix.Unmount(dir, unix.MNT_DETACH); err != nil {
 			t.Error(err)

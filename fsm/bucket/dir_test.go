@@ -15,6 +15,7 @@ import (
 
 	"example.com/chat/fsm/bucket"
 	"example.com/chat/fsm/bucket/buckettest"
+	"example.com/chat/internal/dev/need"
 )
 
 func openDir(t *testing.T, path string) *bucket.Dir {
@@ -139,9 +140,7 @@ func TestDir_LinkLeavesBucket(t *testing.T) {
 	assert.NoError(t, os.WriteFile(secret, []byte("secret"), 0o600))
 	assert.NoError(t, os.Chtimes(secret, time.Time{}, time.Now().Add(-24*time.Hour)))
 	for name, target := range map[string]string{"dir": outside, "file": secret, ".unfinished": outside} {
-		if err := os.Symlink(target, filepath.Join(path, name)); err != nil {
-			t.Skipf("this system allows no symbolic links: %v", err)
-		}
+		need.System(t, os.Symlink(target, filepath.Join(path, name)))
 	}
 
 	for _, key := range []string{"file", "dir/secret"} {

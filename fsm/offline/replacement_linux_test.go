@@ -5,15 +5,15 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"example.com/chat/internal/dev/need"
 )
 
 // TestRestore_MountPoint: a mount point is rejected before the backup is read,
 // and stays empty.
 func TestRestore_MountPoint(t *testing.T) {
 	dir := t.TempDir()
-	if err := syscall.Mount("tmpfs", dir, "tmpfs", 0, "size=1m"); err != nil {
-		t.Skipf("cannot mount a file system: %v", err)
-	}
+	need.Root(t, syscall.Mount("tmpfs", dir, "tmpfs", 0, "size=1m"))
 	// after an error, the removal of dir fails the test
 	defer func() { _ = syscall.Unmount(dir, syscall.MNT_DETACH) }()
 

@@ -14,6 +14,7 @@ import (
 
 	"example.com/chat/fsm/internal/datadir"
 	"example.com/chat/fsm/internal/diskfs"
+	"example.com/chat/internal/dev/need"
 	"example.com/chat/internal/peer/nodeinfo"
 )
 
@@ -41,9 +42,7 @@ func TestRestore_KeepsOtherDirectories(t *testing.T) {
 func TestRecover_SymbolicLink(t *testing.T) {
 	dir, _ := newStoppedNode(t, false, raft.Server{ID: "b/1", Address: raft.ServerAddress(nodeinfo.Server{ID: "b"}.RaftAddress())})
 	link := filepath.Join(t.TempDir(), "link")
-	if err := os.Symlink(dir, link); err != nil {
-		t.Skip("this system cannot create symbolic links:", err)
-	}
+	need.System(t, os.Symlink(dir, link))
 
 	r, err := Recover(t.Context(), link, "b")
 	assert.NoError(t, err)

@@ -23,6 +23,7 @@ import (
 	"example.com/chat/fsm/bucket"
 	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/dev/must"
+	"example.com/chat/internal/dev/need"
 	"example.com/chat/rpc/adminpb"
 	"example.com/chat/rpc/chatpb"
 	"example.com/chat/rpc/chattest"
@@ -206,7 +207,7 @@ func TestQuota_LowDisk(t *testing.T) {
 	heavy.Only(t)
 	disk := must.Get(vfs.Default.GetDiskUsage(t.TempDir()))
 	if disk.AvailBytes < 4<<30 {
-		t.Skip("other tests could change the free space too much")
+		need.System(t, errors.New("below 4 GiB, other tests could change the free space too much"))
 	}
 
 	synctest.Test(t, func(t *testing.T) {

@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/alecthomas/assert/v2"
+
+	"example.com/chat/internal/dev/need"
 )
 
 // TestNodeSecret_OtherOwner: a node uses no secret and no data directory that
@@ -33,9 +35,7 @@ func TestNodeSecret_OtherOwner(t *testing.T) {
 			t.Fatal(err)
 		}
 
-		if err := os.Chown(tt.planted, os.Geteuid()+1, -1); err != nil {
-			t.Skip("only root can give a file to another user:", err)
-		}
+		need.Root(t, os.Chown(tt.planted, os.Geteuid()+1, -1))
 		if _, err := NodeSecrets(tt.secretFile, tt.dataDir, io.Discard); err == nil || !strings.Contains(err.Error(), "belongs to user") {
 			t.Errorf("%+v: got %v", tt, err)
 		}

@@ -120,6 +120,9 @@ func (s *soak) startCluster() (spare *process) {
 
 	var err error
 	if s.volume, err = loopdisk.Mount(s, 8<<30); err != nil {
+		if os.Getenv("CHAT_ROOT") == "required" {
+			s.Fatal(err)
+		}
 		s.Logf("no disk will stall: %v", err)
 	}
 

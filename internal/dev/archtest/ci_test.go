@@ -8,13 +8,13 @@ import (
 	"testing"
 
 	"example.com/chat/internal/dev/checkout"
+	"example.com/chat/internal/dev/need"
 )
 
 // TestExpectTests gives .ci/expect-tests the output of go test and of gotestsum.
 func TestExpectTests(t *testing.T) {
-	if _, err := exec.LookPath("sh"); err != nil {
-		t.Skip("this test checks a shell script, and sh is not in the PATH")
-	}
+	_, err := exec.LookPath("sh")
+	need.System(t, err)
 
 	const (
 		passed  = "ok  \texample/a\t0.1s\n"

@@ -7,6 +7,8 @@ import (
 	"os/exec"
 	"path/filepath"
 	"testing"
+
+	"example.com/chat/internal/dev/need"
 )
 
 // Root is the directory of the repository, relative to a package in
@@ -17,12 +19,10 @@ const Root = "../../.."
 // clone, such as an unpacked archive, it skips the test.
 func Git(t testing.TB, args ...string) string {
 	t.Helper()
-	if _, err := os.Stat(filepath.Join(Root, ".git")); err != nil {
-		t.Skip("this test checks the files that git tracks, and this copy is no clone")
-	}
-	if _, err := exec.LookPath("git"); err != nil {
-		t.Skip("this test checks the files that git tracks, and git is not installed")
-	}
+	_, err := os.Stat(filepath.Join(Root, ".git"))
+	need.System(t, err)
+	_, err = exec.LookPath("git")
+	need.System(t, err)
 
 	// In a container, the clone often belongs to another user.
 	git := exec.Command("git", append([]string{"-c", "safe.directory=*", "-C", Root}, args...)...)

@@ -29,6 +29,7 @@ import (
 	"example.com/chat/internal/base/wait"
 	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/dev/loopdisk"
+	"example.com/chat/internal/dev/need"
 	"example.com/chat/membership/cluster"
 	"example.com/chat/rpc/client"
 )
@@ -54,9 +55,7 @@ func runCommand(t *testing.T, name string, args ...string) {
 func newVolume(t *testing.T, size int64) *volume {
 	t.Helper()
 	dir, err := loopdisk.Mount(t, size)
-	if err != nil {
-		t.Skip(err)
-	}
+	need.Root(t, err)
 	return &volume{dir}
 }
 
@@ -315,7 +314,7 @@ func shutDownVolume(t *testing.T, v *volume) func() {
 	defer func() { _ = directory.Close() }() // not written
 	flags := uint32(2)
 	if _, _, e := syscall.Syscall(syscall.SYS_IOCTL, directory.Fd(), 0x8004587d, uintptr(unsafe.Pointer(&flags))); e != 0 {
-		t.Skipf("this ext4 does not support EXT4_IOC_SHUTDOWN: %v", e)
+		need.Root(t, fmt.Errorf("this ext4 does not support EXT4_IOC_SHUTDOWN: %w", e))
 	}
 	return func() {}
 }

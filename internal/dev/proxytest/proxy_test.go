@@ -8,6 +8,7 @@
 //
 // The test needs nginx, haproxy and Node.js, and is skipped without the
 // variable. It also runs traefik, which Debian lacks, if that is installed.
+// "make release-traefik" installs it, and sets CHAT_TRAEFIK=required.
 package proxytest
 
 import (
@@ -66,7 +67,7 @@ func TestProxy(t *testing.T) {
 	program := buildProgram(t)
 	for _, p := range proxies {
 		t.Run(p.program, func(t *testing.T) {
-			if _, err := exec.LookPath(p.program); err != nil && p.optional {
+			if _, err := exec.LookPath(p.program); err != nil && p.optional && os.Getenv("CHAT_TRAEFIK") != "required" {
 				t.Skip(err)
 			}
 

@@ -115,7 +115,7 @@ func TestCommands(t *testing.T) {
 // uses a single node, which has a bucket without a flag.
 func (s *shell) runCurl() {
 	s.t.Helper()
-	if _, err := exec.LookPath("curl"); err != nil {
+	if _, err := exec.LookPath("curl"); err != nil && os.Getenv("CHAT_SYSTEM") != "required" {
 		s.t.Log("the lines of curl are not tested:", err)
 		return
 	}
