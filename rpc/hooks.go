@@ -49,3 +49,6 @@ func SinkEventToProto(e *state.SinkEvent) *chatpb.Event { return handler.ToSinkE
 func OnBehalfOf(ctx context.Context, user string) context.Context {
 	return requester.NewContext(ctx, requester.User{Name: user})
 }
+
+// ReportProgress gives the call of a sink that has ctx another minute.
+func ReportProgress(ctx context.Context) { sink.ReportProgress(ctx) }

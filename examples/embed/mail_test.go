@@ -4,8 +4,10 @@ import (
 	"bufio"
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -83,25 +85,33 @@ func TestMail(t *testing.T) {
 	})
 }
 
-// TestMail_SMTP sends to a real server, which prints the emails.
-func TestMail_SMTP(t *testing.T) {
+// startMailServer sets SHOP_SMTP_URL to a real server, and returns its output, which
+// has the emails. The server needs 300 ms for each.
+func startMailServer(t *testing.T) *bufio.Scanner {
+	t.Helper()
 	if os.Getenv("CHAT_DEPLOY") != "required" {
 		t.Skip("needs aiosmtpd; set CHAT_DEPLOY=required")
 	}
 
 	addr := testport.Addr(t)
-	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
-	server := exec.CommandContext(ctx, "aiosmtpd", "--nosetuid", "--listen", addr)
-	server.Env = append(os.Environ(), "PYTHONUNBUFFERED=1")
+	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
+	server := exec.CommandContext(ctx, "aiosmtpd", "--nosetuid", "--listen", addr, "--class", "slowmail.Handler")
+	server.Env = append(os.Environ(), "PYTHONUNBUFFERED=1", "PYTHONPATH=testdata", "PYTHONDONTWRITEBYTECODE=1")
 	server.Stderr = t.Output()
 	lines := bufio.NewScanner(must(server.StdoutPipe()))
 	assert.NoError(t, server.Start())
-	defer func() {
+	t.Cleanup(func() {
 		cancel()
 		_ = server.Wait() // reports the signal
-	}()
+	})
 
 	t.Setenv("SHOP_SMTP_URL", "smtp://"+addr)
+	return lines
+}
+
+// TestMail_SMTP sends to a real server.
+func TestMail_SMTP(t *testing.T) {
+	lines := startMailServer(t)
 	t.Setenv("SHOP_MAIL_DELAY", "10s")
 	startMailScene(t, must(newMailer()))
 
@@ -113,4 +123,42 @@ func TestMail_SMTP(t *testing.T) {
 	assert.Contains(t, email, "To: <alice@buyer.example>")
 	assert.Contains(t, email, "Subject: You have unread messages: Order 1")
 	assert.NotContains(t, email, "confidential")
+}
+
+// TestMail_Announcement sends 300 emails for one message, which takes longer than a
+// minute. Each member must get one, and then Alice gets that of a later message.
+func TestMail_Announcement(t *testing.T) {
+	heavy.OnlyFull(t)
+	lines := startMailServer(t)
+	t.Setenv("SHOP_MAIL_DELAY", "1s")
+
+	before := users
+	t.Cleanup(func() { users = before })
+	news := admin.Room{Key: "news"}
+	want := map[string]int{alice.Email: 1}
+	for i := range 300 {
+		u := user{ID: fmt.Sprint("buyer", i), Name: "Buyer", Email: fmt.Sprintf("buyer%d@buyer.example", i)}
+		users = append(users, u)
+		news.Members = append(news.Members, u.ID)
+		want[u.Email] = 1
+	}
+
+	c := chattest.New(t, 1, append(newTestShop().options(), chattest.WithOptions(func(_ int, o *chat.Options) {
+		o.Sinks = map[string]chat.Sink{"mail": must(newMailer()).sink()}
+	}))...)
+	host := c.Leader().Admin()
+	for _, room := range []admin.Room{news, {Key: "later", Members: []string{alice.ID}}} {
+		for part := range slices.Chunk(room.Members, 100) {
+			must(host.EnsureRoom(t.Context(), admin.Room{Key: room.Key, Members: part}))
+		}
+		must(host.Post(t.Context(), client.ToKey(room.Key), client.Draft{Text: "Sale!", MentionsEveryone: true}))
+	}
+
+	got := map[string]int{}
+	for got[alice.Email] == 0 && lines.Scan() {
+		if to, ok := strings.CutPrefix(lines.Text(), "To: "); ok {
+			got[strings.Trim(to, "<>")]++
+		}
+	}
+	assert.Equal(t, want, got)
 }

@@ -10,6 +10,7 @@ import (
 	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/internal/state"
 	"example.com/chat/rpc/chatpb"
+	"example.com/chat/rpc/internal/sink"
 )
 
 // recipientsPerView is the number of accounts that Recipients examines in one
@@ -23,7 +24,8 @@ const pushTokenRetryTime = 5 * time.Second
 // until f returns false; see [state.View.Recipients]. A user who may not list
 // the messages of the room according to [Options.Authorizer] gets no text: a
 // new notification is omitted, and an existing one is closed. f may be slow,
-// because no view of the state is open while f runs.
+// because no view of the state is open while f runs, and each account counts as
+// progress of the sink.
 func (s *Service) Recipients(
 	ctx context.Context, e *state.SinkEvent, online func(account uint64) bool,
 	f func(r state.Recipient, roomID string) bool,
@@ -44,6 +46,7 @@ func (s *Service) Recipients(
 		}
 
 		for _, r := range page {
+			sink.ReportProgress(ctx)
 			if r.Action != state.CloseNotification {
 				switch ok, err := s.authorizeRecipient(ctx, r.User, r.Room); {
 				case err != nil:
@@ -60,6 +63,7 @@ func (s *Service) Recipients(
 				return nil
 			}
 		}
+		sink.ReportProgress(ctx)
 	}
 	return nil
 }

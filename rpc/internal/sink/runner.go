@@ -106,7 +106,13 @@ func NewRunner(o Options) *Runner {
 	r.ctx, r.cancel = context.WithCancel(context.Background())
 	r.running, r.stop = context.WithCancel(r.ctx)
 	for _, s := range o.Sinks {
-		r.workers = append(r.workers, &worker{Sink: s, runner: r, replica: o.Replica, limit: maxEvents})
+		r.workers = append(r.workers, &worker{
+			Sink:    s,
+			runner:  r,
+			replica: o.Replica,
+			limit:   maxEvents,
+			size:    NewBatchSize(maxEvents, deliverTimeout),
+		})
 	}
 	return r
 }

@@ -18,7 +18,7 @@ const (
 	// maxEvents is the largest number of events in a call of Deliver.
 	maxEvents = 256
 
-	// deliverTimeout is the time after which the context of that call ends.
+	// deliverTimeout is how long that call may make no progress.
 	deliverTimeout = time.Minute
 
 	// The backoff after a failure doubles from minPause to maxPause.
@@ -46,8 +46,11 @@ type worker struct {
 	term                 uint64 // last term with an up-to-date state
 	delivered, committed state.Position
 	commitTime           time.Time
-	limit                int // number of events for the next call
+	limit                int        // number of events for the next call
+	size                 *BatchSize // bounds limit for a slow sink
 	delay                delay
+	pause                time.Duration // after the next failure
+	mostSteps            int64         // of the calls since the last success
 
 	// returned is closed when the last call of Deliver has returned. It is nil
 	// before the first call.
@@ -56,7 +59,7 @@ type worker struct {
 
 func (w *worker) run() {
 	running := w.runner.running
-	pause := minPause
+	w.pause = minPause
 	for running.Err() == nil {
 		if !w.replica.Leading() {
 			w.failure.Store(nil)
@@ -68,12 +71,13 @@ func (w *worker) run() {
 		}
 
 		if err := w.deliverNext(); err == nil {
-			pause = minPause
+			w.pause = minPause
+			w.mostSteps = 0
 		} else {
 			w.failure.Store(&err)
 			w.commitPosition()
-			wait.Sleep(running, pause)
-			pause = min(2*pause, maxPause)
+			wait.Sleep(running, w.pause)
+			w.pause = min(2*w.pause, maxPause)
 		}
 	}
 
@@ -146,16 +150,7 @@ func (w *worker) deliverNext() error {
 	case !registered:
 		return w.register(w.runner.running)
 	case len(events) > 0:
-		if err := w.callDeliver(events); err != nil {
-			// A sink may be too slow for many events, or fail at a particular
-			// one, so continue with single events. Every other attempt has the
-			// later events too, so that the sink can tell a poison event from a
-			// broken receiver.
-			if w.limit > 1 {
-				w.limit = 1
-			} else {
-				w.limit = maxEvents
-			}
+		if err := w.deliverBatch(events); err != nil {
 			return err
 		}
 	}
@@ -171,7 +166,7 @@ func (w *worker) deliverNext() error {
 	}
 
 	w.delivered = last
-	w.limit = min(2*w.limit, maxEvents)
+	w.limit = min(2*w.limit, w.size.Limit())
 	if time.Since(w.commitTime) >= commitInterval {
 		w.commitPosition()
 	}
@@ -216,12 +211,42 @@ func (w *worker) commitPosition() {
 	w.commitTime = time.Now()
 }
 
+// deliverBatch makes one call of Deliver, and adapts the size and the backoff of
+// the next call to its result.
+func (w *worker) deliverBatch(events []state.SinkEvent) error {
+	p := &progress{start: time.Now()}
+	err := w.callDeliver(p, events)
+	switch {
+	case err == nil:
+		w.size.RecordSuccess(len(events), time.Since(p.start))
+		return nil
+	case errors.Is(err, errNoProgress):
+		w.size.RecordTimeout(len(events))
+	}
+
+	// Behind a rate limit, each call fails, but gets further than the last one.
+	if steps := p.steps.Load(); steps > w.mostSteps {
+		w.mostSteps = steps
+		w.pause = minPause
+	}
+
+	// A sink may be too slow for many events, or fail at a particular one, so
+	// continue with single events. Every other attempt has the later events too,
+	// so that the sink can tell a poison event from a broken receiver.
+	if w.limit > 1 {
+		w.limit = 1
+	} else {
+		w.limit = maxEvents
+	}
+	return err
+}
+
 // callDeliver calls Deliver on another goroutine, so that the node can stop
-// even if Deliver hangs. It cancels the call when this node loses the
-// leadership, and turns a panic into an error.
-func (w *worker) callDeliver(events []state.SinkEvent) error {
-	ctx, cancel := context.WithTimeout(w.runner.ctx, deliverTimeout)
-	defer cancel()
+// even if Deliver hangs. It cancels the call if that makes no progress, or if
+// this node loses the leadership. It turns a panic into an error.
+func (w *worker) callDeliver(p *progress, events []state.SinkEvent) error {
+	ctx, cancel := context.WithCancelCause(context.WithValue(w.runner.ctx, progressKey{}, p))
+	defer cancel(nil)
 
 	w.returned = make(chan struct{})
 	err := errors.New("the sink has called runtime.Goexit")
@@ -240,21 +265,35 @@ func (w *worker) callDeliver(events []state.SinkEvent) error {
 	for {
 		select {
 		case <-w.returned:
-			return err
+			return addTimeout(ctx, err)
 		case <-w.runner.ctx.Done():
 			return chaterr.ErrClosed
 		case <-time.After(leaderInterval):
 		}
 
+		isDraining := w.runner.running.Err() != nil
 		switch {
-		case ctx.Err() != nil && w.runner.running.Err() != nil:
+		case ctx.Err() != nil && isDraining:
 			return chaterr.ErrClosed // Drain does not wait for a call that hangs
 		case ctx.Err() != nil:
 			w.failure.Store(new(errors.New("the sink does not return, although its context has ended")))
 		case !w.replica.Leading():
-			cancel()
+			cancel(nil)
+		case p.idleTime() >= deliverTimeout:
+			cancel(errNoProgress)
+		case isDraining && time.Since(p.start) >= deliverTimeout:
+			cancel(nil) // progress must not delay a shutdown
 		}
 	}
+}
+
+// addTimeout adds errNoProgress to the error of a call that was canceled for that
+// reason. Most sinks only report that their context has ended.
+func addTimeout(ctx context.Context, err error) error {
+	if err == nil || errors.Is(err, errNoProgress) || !errors.Is(context.Cause(ctx), errNoProgress) {
+		return err
+	}
+	return fmt.Errorf("%w: %w", errNoProgress, err)
 }
 
 // waitReturned waits until the last call of Deliver has returned, or until ctx

@@ -53,5 +53,9 @@ var (
 	userOf      func(context.Context) (chat.Identity, error)
 	isCustomer  func(user string) bool
 	mayRead     func(context.Context, []chat.Action) ([]bool, error)
-	sendMail    func(user string, e chat.Event) error
+	sendMail    func(ctx context.Context, user string, e chat.Event) error
+	mailed      interface {
+		Has(ctx context.Context, cursor, user string) (bool, error)
+		Add(ctx context.Context, cursor, user string) error
+	}
 )
