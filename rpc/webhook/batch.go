@@ -3,8 +3,12 @@ package webhook
 import (
 	"cmp"
 	"context"
+	"slices"
 	"time"
 )
+
+// maxPendingTime limits the work that a failure undoes.
+const maxPendingTime = 20 * time.Second
 
 // batch is the delivery of one queue of elements.
 type batch struct {
@@ -31,18 +35,29 @@ func floodOf(e *element) flood { return flood{e.User, e.err.Error()} }
 func (s *sender) sendAll(ctx context.Context, queue []*element) (err error) {
 	b := &batch{sender: s, floods: map[flood]bool{}}
 	for len(queue) > 0 && err == nil {
-		n := 1
-		size := len(bodyStart) + queue[0].size() + len(bodyEnd)
-		for ; n < len(queue) && size+queue[n].size() <= maxBodyBytes; n++ {
-			size += queue[n].size()
-		}
-
+		queue = slices.Replace(queue, 0, 1, queue[0].split(s.users.Limit())...)
+		n := s.countFitting(queue)
 		err = b.send(ctx, queue, n)
 		queue = queue[n:]
 	}
 
 	skipErr := b.skipSuspects(ctx) // also after an error, to keep the progress
 	return cmp.Or(err, skipErr)
+}
+
+// countFitting returns how many elements of a queue fit into one request; at least
+// one.
+func (s *sender) countFitting(queue []*element) int {
+	size := len(bodyStart) + len(bodyEnd)
+	users := 0
+	for i, e := range queue {
+		size += e.size()
+		users += len(e.notify)
+		if i > 0 && (size > maxBodyBytes || users > s.users.Limit() || i == s.elements.Limit()) {
+			return i
+		}
+	}
+	return len(queue)
 }
 
 // send sends the first n elements of a queue in one request. If one of them may
@@ -85,9 +100,13 @@ func (b *batch) advance(ctx context.Context, elements []*element) error {
 	}
 	b.pending = append(b.pending, elements...)
 
-	// A call must make progress before its deadline, and skipSuspects can take
-	// as long as the pending elements have taken, plus its probes.
-	if deadline, ok := ctx.Deadline(); ok && time.Until(deadline) < 2*time.Since(b.pendingSince) {
+	// If the application has set a deadline, a call must make progress before it.
+	// skipSuspects can take as long as the pending elements, plus its probes.
+	limit := maxPendingTime
+	if deadline, ok := ctx.Deadline(); ok {
+		limit = time.Until(deadline) / 2
+	}
+	if time.Since(b.pendingSince) > limit {
 		return b.skipSuspects(ctx)
 	}
 	return nil

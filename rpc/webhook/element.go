@@ -41,18 +41,41 @@ func (s *sender) newElements(e chat.Event, notify []string) (elements []*element
 
 	for isLast := false; !isLast; {
 		n := min(len(notify), maxNotify)
-		users, _ := json.Marshal(append([]string{}, notify[:n]...)) // cannot fail for strings
 		isLast = n == len(notify)
-		elements = append(elements, &element{
-			Event:  e,
-			notify: notify[:n],
-			head:   head,
-			tail:   fmt.Appendf(nil, `"notify":%s}`, users),
-			isLast: isLast,
-		})
+		elements = append(elements, newElement(e, head, notify[:n], isLast))
 		notify = notify[n:]
 	}
 	return elements, nil
+}
+
+func newElement(e chat.Event, head []byte, notify []string, isLast bool) *element {
+	users, _ := json.Marshal(append([]string{}, notify...)) // cannot fail for strings
+	return &element{
+		Event:  e,
+		notify: notify,
+		head:   head,
+		tail:   fmt.Appendf(nil, `"notify":%s}`, users),
+		isLast: isLast,
+	}
+}
+
+func countUsers(elements []*element) (users int) {
+	for _, e := range elements {
+		users += len(e.notify)
+	}
+	return users
+}
+
+// split returns e alone if it has at most limit users. Otherwise it returns an
+// element with that many users, and one with the rest.
+func (e *element) split(limit int) []*element {
+	if len(e.notify) <= limit {
+		return []*element{e}
+	}
+	return []*element{
+		newElement(e.Event, e.head, e.notify[:limit], false),
+		newElement(e.Event, e.head, e.notify[limit:], e.isLast),
+	}
 }
 
 // encodeHead returns the start of an element, with the ID and the event. An

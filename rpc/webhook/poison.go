@@ -148,9 +148,10 @@ func (b *batch) addProbe(ctx context.Context, e *element, later []*element) bool
 			continue
 		}
 
-		switch err := b.post(ctx, probe); {
+		part := probe.split(b.users.Limit())[0]
+		switch err := b.post(ctx, part); {
 		case err == nil:
-			b.probes = append(b.probes, probe)
+			b.probes = append(b.probes, part)
 			return true
 		case errors.Is(err, errRetryLater):
 			return false

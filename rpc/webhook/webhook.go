@@ -11,7 +11,8 @@
 //
 // event is a raftchat.v1.Event. Those that are private to one user, such as
 // read markers, are not sent. notify has the users with
-// [chat.ShowNotification]; above 100 users, further elements repeat the event.
+// [chat.ShowNotification]. An element has at most 100 users, and further
+// elements repeat the event. After a timeout, the requests get smaller.
 //
 // Delivery is at least once, and each retry of an event has the same id.
 // For 24 hours, id is also an operation ID: a reply that uses it appears once.
@@ -37,6 +38,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"net/http"
 	"net/url"
 	"slices"
@@ -50,6 +52,7 @@ import (
 	"example.com/chat"
 	"example.com/chat/internal/base/zaplog"
 	"example.com/chat/rpc/client"
+	"example.com/chat/rpc/internal/sink"
 )
 
 // Options configure a webhook. URL and Secrets are required.
@@ -107,6 +110,10 @@ type sender struct {
 	client  *http.Client
 	signers []*standardwebhooks.Webhook
 
+	// elements and users limit a request for a slow receiver. They are separate,
+	// because many fast events do not show that a notification is fast.
+	elements, users *sink.BatchSize
+
 	// progress has what failed calls have delivered or skipped, by cursor. The
 	// node passes these events again, but perhaps without the later events that
 	// have exposed a poison event. Calls never overlap.
@@ -121,8 +128,8 @@ type sender struct {
 type progress struct {
 	isDone bool
 
-	// notified has the users of the elements that are done. An event for very
-	// many users needs more than the minute of one call.
+	// notified has the users of the elements that are done. A call can fail in
+	// the middle of an event for many users.
 	notified map[string]bool
 }
 
@@ -157,7 +164,13 @@ func newSender(o Options) (*sender, error) {
 		// without delivering the events.
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
-	s := &sender{options: o, client: httpClient, progress: map[string]progress{}}
+	s := &sender{
+		options:  o,
+		client:   httpClient,
+		elements: sink.NewBatchSize(math.MaxInt, requestTimeout),
+		users:    sink.NewBatchSize(math.MaxInt, requestTimeout),
+		progress: map[string]progress{},
+	}
 
 	for i, text := range o.Secrets {
 		secret, err := base64.StdEncoding.DecodeString(strings.TrimPrefix(text, "whsec_"))
@@ -269,6 +282,7 @@ func (s *sender) post(ctx context.Context, elements ...*element) error {
 	req.Header.Set(standardwebhooks.HeaderWebhookSignature, strings.Join(signatures, " "))
 
 	res, err := s.client.Do(req)
+	s.recordResult(ctx, elements, time.Since(now), res, err)
 	if errors.Is(err, context.DeadlineExceeded) || (ctx.Err() != nil && err != nil) {
 		return fmt.Errorf("%s does not respond: %w", req.URL.Host, errRetryLater)
 	} else if err != nil {
@@ -288,9 +302,32 @@ func (s *sender) post(ctx context.Context, elements ...*element) error {
 		return nil
 	case code/100 == 3, code == http.StatusTooManyRequests, code/100 == 5 && res.Header.Get("Retry-After") != "":
 		return fmt.Errorf("%s responds with %s: %w", req.URL.Host, status, errRetryLater)
+	case isTimeout(code) && max(len(elements), countUsers(elements)) > 1: // a smaller request may succeed
+		return fmt.Errorf("%s responds with %s: %w", req.URL.Host, status, errRetryLater)
 	case code/100 != 4, code == http.StatusRequestTimeout, code == http.StatusTooEarly:
 		return fmt.Errorf("%s responds with %s", req.URL.Host, status)
 	default:
 		return fmt.Errorf("%w by %s with %s", errRejected, req.URL.Host, status)
 	}
+}
+
+// recordResult adapts the size of the next requests. It also tells the node if the
+// receiver has decided about a request, because a call can have thousands of them.
+func (s *sender) recordResult(ctx context.Context, sent []*element, took time.Duration, res *http.Response, err error) {
+	switch {
+	case errors.Is(err, context.DeadlineExceeded), err == nil && isTimeout(res.StatusCode):
+		s.elements.RecordTimeout(len(sent))
+		s.users.RecordTimeout(countUsers(sent))
+	case err != nil:
+	case res.StatusCode/100 == 2:
+		s.elements.RecordSuccess(len(sent), took)
+		s.users.RecordSuccess(countUsers(sent), took)
+		chat.ReportProgress(ctx)
+	case res.StatusCode/100 == 4:
+		chat.ReportProgress(ctx) // towards the poison event
+	}
+}
+
+func isTimeout(status int) bool {
+	return status == http.StatusRequestTimeout || status == http.StatusGatewayTimeout
 }

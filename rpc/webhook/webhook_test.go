@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -166,6 +167,85 @@ func TestWebhook_Failover(t *testing.T) {
 			assert.Equal(t, isRetry, receipt.Duplicate)
 		}
 	})
+}
+
+// A receiver needs 300 ms for each user, so even one full element is too much. It
+// gets through an announcement, and only its first request times out.
+func TestWebhook_SlowReceiver(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var timeouts atomic.Int32
+		p := newProxy(func(body string) int {
+			var request struct{ Events []received }
+			must.Do(json.Unmarshal([]byte(body), &request))
+			var work time.Duration
+			for _, e := range request.Events {
+				work += time.Duration(len(e.Notify)) * 300 * time.Millisecond
+			}
+
+			if work >= requestTimeout {
+				timeouts.Add(1)
+				return hang
+			}
+			time.Sleep(work)
+			return 0
+		})
+		c := chattest.New(t, 1, withWebhook(p.options()), chattest.WithOptions(func(_ int, o *chat.Options) {
+			o.Authenticator = func(context.Context) (chat.Identity, error) { return chat.Identity{}, nil }
+		}))
+
+		room := admin.Room{Key: "news"}
+		for i := range 300 {
+			room.Members = append(room.Members, fmt.Sprintf("user%03d", i))
+		}
+		host := c.Leader().Admin()
+		for part := range slices.Chunk(room.Members, 100) {
+			must.Get(host.EnsureRoom(t.Context(), admin.Room{Key: room.Key, Members: part}))
+		}
+		must.Get(host.Post(t.Context(), client.ToKey("news"), client.Draft{Text: "news", MentionsEveryone: true}))
+		must.Get(host.Post(t.Context(), client.ToKey("news"), client.Draft{Text: "later", Silent: true}))
+		c.Until("both events have arrived", func() bool { return len(p.texts()) == 2 })
+
+		var notified []string
+		for _, m := range p.messages {
+			notified = append(notified, m.Notify...)
+		}
+		assert.Equal(t, room.Members, slices.Sorted(slices.Values(notified)))
+		assert.Equal(t, 1, timeouts.Load())
+	})
+}
+
+// Poison precedes an announcement, which serves as the probe of a slow receiver. Its
+// gateway responds with 504 to more than ten users.
+func TestDeliver_SlowProbe(t *testing.T) {
+	var users []string
+	for i := range 200 {
+		users = append(users, fmt.Sprint("user", i))
+	}
+	p := newProxy(func(body string) int {
+		switch {
+		case strings.Contains(body, "poison"):
+			return http.StatusBadRequest
+		case strings.Count(body, `"user`) > 10:
+			return http.StatusGatewayTimeout
+		}
+		return 0
+	})
+
+	s := p.sender()
+	events := []chat.Event{newEvent("eve", "poison"), newEvent("ann", "news")}
+	events[1].Time = time.Now().Add(-time.Hour) // beyond the grace period
+	notify := func(chat.Event) ([]string, error) { return slices.Clone(users), nil }
+	for calls := 0; s.deliver(t.Context(), events, notify) != nil; calls++ {
+		assert.True(t, calls < 100, "the delivery makes no progress")
+	}
+
+	notified := map[string]bool{}
+	for _, m := range p.messages {
+		for _, user := range m.Notify {
+			notified[user] = true
+		}
+	}
+	assert.Equal(t, len(users), len(notified))
 }
 
 func TestDeliver_Batches(t *testing.T) {
