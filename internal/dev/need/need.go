@@ -25,6 +25,13 @@ func System(t testing.TB, err error) {
 	skipOrFail(t, "CHAT_SYSTEM", err)
 }
 
+// Python is [Root] for python3, which .ci/run installs. Its variable is
+// CHAT_PYTHON.
+func Python(t testing.TB, err error) {
+	t.Helper()
+	skipOrFail(t, "CHAT_PYTHON", err)
+}
+
 func skipOrFail(t testing.TB, variable string, err error) {
 	t.Helper()
 	if err == nil {

@@ -33,6 +33,7 @@ const emergencies = "examples/docs/howto/emergency.md"
 // situation has a cluster of its own.
 func TestEmergencies(t *testing.T) {
 	heavy.Only(t)
+	t.Parallel() // it mostly waits, as TestPython_Failover does
 	situations := map[string]func(p *production, command string){
 		"One node is lost":   loseOne,
 		"The quorum is lost": loseMajority,

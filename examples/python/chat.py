@@ -1,0 +1,171 @@
+"""A chat client that survives a failover, with only the standard library.
+
+Copy this file into your program. examples/docs/howto/other-languages.md
+explains its rules.
+"""
+
+import http.client
+import itertools
+import json
+import logging
+import secrets
+import time
+import urllib.error
+import urllib.parse
+import urllib.request
+
+# All times are in seconds.
+CALL_TIMEOUT = 60  # for the retries of a call
+ATTEMPT_TIMEOUT = 5  # for the response of one node
+STREAM_TIMEOUT = 7  # an idle stream has a heartbeat every five seconds
+RETRY_DELAY = 0.25  # unless the node asks for more
+
+TEMPORARY_REASONS = {
+    "NO_LEADER", "DRAINING", "CLOSED", "NODE_REMOVED", "FAULT", "UNKNOWN_OUTCOME",
+    "OVERLOADED", "RATE_LIMITED", "SLOW_DOWN",
+}
+
+log = logging.getLogger("chat")
+
+
+class Rejected(Exception):
+    """An error that no retry cures. Its reason is a word such as NAME_TAKEN."""
+
+    def __init__(self, reason, message):
+        super().__init__(f"{reason}: {message}")
+        self.reason = reason
+
+
+class _Temporary(Exception):
+    """An error after which the client waits for a delay, and retries."""
+
+    def __init__(self, message, delay):
+        super().__init__(message)
+        self.delay = delay
+
+
+# OSError includes timeouts and broken connections.
+_RETRYABLE = (_Temporary, OSError, http.client.HTTPException)
+
+
+class Client:
+    """Calls the nodes at URLs such as http://localhost:8001/chat.
+
+    Several threads may share a client.
+    """
+
+    def __init__(self, urls, token=None):
+        if not urls:
+            raise ValueError("the client needs the URL of at least one node")
+        self.urls = [url.rstrip("/") for url in urls]
+        self.token = token
+        self._preferred = self.urls[0]  # has served the last call
+
+    def call(self, method, **fields):
+        """Calls a method, such as "raftchat.v1.MessageService/Send".
+
+        Pass operationId=operation_id() if the request has that field. Otherwise
+        a retry can repeat the change. Returns the response, or raises Rejected
+        or TimeoutError. After a TimeoutError, the change may have taken effect.
+        """
+        body = json.dumps(fields).encode()
+        deadline = time.monotonic() + CALL_TIMEOUT
+
+        for url in self._cycle_urls():
+            try:
+                with self._open(f"{url}/{method}", body, ATTEMPT_TIMEOUT) as response:
+                    self._preferred = url
+                    return json.load(response)
+            except _RETRYABLE as error:
+                if time.monotonic() + _retry_delay(error) > deadline:
+                    raise TimeoutError(f"{method}: {error}") from error
+                _back_off(url, error)
+
+    def events(self, cursor=""):
+        """Yields (cursor, event) for each event after a cursor.
+
+        Without a cursor, the stream begins with a heartbeat at the present. The
+        event of a heartbeat is empty. The stream ends only by raising Rejected.
+        """
+        for url in self._cycle_urls():
+            query = urllib.parse.urlencode({"cursor": cursor})
+            try:
+                with self._open(f"{url}/events?{query}", None, STREAM_TIMEOUT) as stream:
+                    for fields in _parse_events(stream):
+                        if "id" in fields:
+                            cursor = fields["id"]
+                            yield cursor, json.loads(fields.get("data", "{}"))
+
+                # If the cause is permanent, the next node rejects the stream.
+                raise ConnectionError("the stream has ended")
+            except _RETRYABLE as error:
+                _back_off(url, error)
+            except Rejected as error:
+                if error.reason != "LIMIT":
+                    raise
+                _back_off(url, error)  # the node may still count broken streams
+
+    def _cycle_urls(self):
+        first = self.urls.index(self._preferred)
+        return itertools.cycle(self.urls[first:] + self.urls[:first])
+
+    def _open(self, url, body, timeout):
+        request = urllib.request.Request(url, body)
+        if self.token:
+            request.add_header("Authorization", f"Bearer {self.token}")
+        if body:
+            request.add_header("Content-Type", "application/json")
+            # This node may lag behind the node of the stream or of the last call.
+            request.add_header("Chat-Consistency", "linearizable")
+
+        try:
+            return urllib.request.urlopen(request, timeout=timeout)
+        except urllib.error.HTTPError as response:
+            with response:
+                raise _parse_error(response) from None
+
+
+def operation_id():
+    """Returns a new ULID: 48 bits of time and 80 random bits, in base 32."""
+    alphabet = "0123456789ABCDEFGHJKMNPQRSTVWXYZ"
+    milliseconds = int(time.time() * 1000)
+    number = (milliseconds << 80) | secrets.randbits(80)
+    return "".join(alphabet[(number >> shift) & 31] for shift in range(125, -1, -5))
+
+
+def _parse_events(stream):
+    """Yields the fields of each complete server-sent event."""
+    fields = {}
+    for line in stream:
+        if line == b"\n":
+            yield fields
+            fields = {}
+        elif line.endswith(b"\n"):  # a broken stream can end within a line
+            name, _, value = line[:-1].decode().partition(": ")
+            fields[name] = value
+
+
+def _parse_error(response):
+    """Returns the exception for a response with an HTTP error."""
+    try:
+        status = json.load(response)
+        details = {detail["type"]: detail.get("debug", {}) for detail in status["details"]}
+        reason = details["google.rpc.ErrorInfo"]["reason"]
+    except (ValueError, KeyError, TypeError):  # no reason, as in the error of a proxy
+        return _Temporary(str(response), 0)
+
+    message = status.get("message", "")
+    if reason not in TEMPORARY_REASONS:
+        return Rejected(reason, message)
+
+    delay = details.get("google.rpc.RetryInfo", {}).get("retryDelay", "0s")
+    return _Temporary(f"{reason}: {message}", float(delay.rstrip("s")))
+
+
+def _back_off(url, error):
+    log.warning("%s: %s; trying the next node", url, error)
+    time.sleep(_retry_delay(error))
+
+
+def _retry_delay(error):
+    return max(RETRY_DELAY, getattr(error, "delay", 0))
