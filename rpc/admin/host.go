@@ -218,6 +218,7 @@ func (c *Client) post(ctx context.Context, sender string, m *chatpb.SendRequest)
 // On a node that has just started, Stream waits within ctx until the node is
 // ready, unless d has an operation ID. A new ID needs the time of the cluster.
 func (c *Client) Stream(ctx context.Context, sender string, to client.Target, d client.Draft) *client.MessageWriter {
+	ctx = bindLogin(ctx, c.conn)
 	if d.OperationID == "" {
 		d.OperationID = newOperationID(ctx, c.conn)
 	}
@@ -263,6 +264,7 @@ func (c *Client) Edit(ctx context.Context, roomID string, seq uint64, d client.D
 //
 // Errors: [client.ErrNoSuchRoom], [client.ErrNoSuchMessage] for a thread.
 func (c *Client) History(ctx context.Context, target client.Target, q client.Query) iter.Seq2[client.Message, error] {
+	ctx = bindLogin(ctx, c.conn)
 	return listMessages(target, q, func(req *chatpb.ListMessagesRequest) (*chatpb.ListMessagesResponse, error) {
 		resp, err := c.host.ReadMessages(ctx, &adminpb.ReadMessagesRequest{Query: req})
 		return resp.GetPage(), describe("read messages", err)
@@ -279,6 +281,7 @@ func (c *Client) History(ctx context.Context, target client.Target, q client.Que
 // Errors: [client.ErrNoSuchFile], [client.ErrBucketUnavailable],
 // [client.ErrFileCorrupt].
 func (c *Client) Download(ctx context.Context, uri string, w io.Writer) error {
+	ctx = bindLogin(ctx, c.conn)
 	hash := sha256.New()
 	req := &adminpb.ReadFileRequest{Uri: uri}
 	for {

@@ -8,6 +8,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"example.com/chat/rpc/client"
+	"example.com/chat/rpc/internal/wiring"
 )
 
 // New returns a client for a backend that has no node of its own. It shares the
@@ -35,3 +36,12 @@ func (clientConn) Backup(context.Context, io.Writer) error {
 }
 
 func (clientConn) Close() error { return nil }
+
+// bindLogin returns a context whose calls all act as the same user, even if the
+// client that was passed to [New] logs in as another user between them.
+func bindLogin(ctx context.Context, conn wiring.AdminConn) context.Context {
+	if c, ok := conn.(clientConn); ok {
+		return bindClientLogin(c.client, ctx)
+	}
+	return ctx
+}

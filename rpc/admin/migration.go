@@ -45,6 +45,7 @@ const importPartBytes = 256 << 10
 func (c *Client) ImportFile(
 	ctx context.Context, description *chatpb.Attachment, content io.Reader,
 ) (*chatpb.Attachment, error) {
+	ctx = bindLogin(ctx, c.conn)
 	req := &adminpb.ImportFileRequest{
 		Name:      description.Name,
 		MediaType: description.MediaType,

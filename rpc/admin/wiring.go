@@ -23,3 +23,5 @@ var listMessages = wiring.ListMessages.(func(
 	query client.Query,
 	fetch func(*chatpb.ListMessagesRequest) (*chatpb.ListMessagesResponse, error),
 ) iter.Seq2[client.Message, error])
+
+var bindClientLogin = wiring.BindLogin.(func(*client.Client, context.Context) context.Context)

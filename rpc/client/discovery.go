@@ -72,8 +72,9 @@ func (c *Client) requestNodes(mayConnect bool) bool {
 			break
 		}
 
-		result := callNode(c.ctx, c, conn, chatpb.NewClusterServiceClient, chatpb.ClusterServiceClient.GetStatus,
-			&chatpb.GetStatusRequest{}, responseTimeout)
+		a := attempt{conn: conn, token: c.Token(), timeout: responseTimeout}
+		result := callNode(c.ctx, c, a, chatpb.NewClusterServiceClient, chatpb.ClusterServiceClient.GetStatus,
+			&chatpb.GetStatusRequest{})
 		c.endpoints.release(conn)
 		if result.err != nil {
 			if classifyError(result.err) == rejected || isAccessDenied(result.err) {

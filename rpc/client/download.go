@@ -46,6 +46,7 @@ type Download struct {
 // Errors, also of [Download.Read]: [ErrNoSuchFile], [ErrNoBucket],
 // [ErrBucketUnavailable], [ErrFileCorrupt].
 func (c *Client) Download(ctx context.Context, uri string) (*Download, error) {
+	ctx = c.bindLogin(ctx)
 	d := &Download{transfer: transfer{client: c}, started: make(chan struct{}), done: make(chan struct{})}
 	d.content, d.output = io.Pipe()
 	ctx, d.cancel = context.WithCancelCause(ctx)

@@ -35,6 +35,7 @@ func (c *Client) Export(ctx context.Context, w io.Writer) error {
 //
 // Errors: [ErrBucketUnavailable].
 func (c *Client) ExportZip(ctx context.Context, w io.Writer) error {
+	ctx = c.bindLogin(ctx)
 	archive := zip.NewWriter(w)
 	lines, err := archive.CreateHeader(newZipHeader("account.jsonl", zip.Deflate))
 	if err != nil {
@@ -102,6 +103,7 @@ func newZipHeader(name string, method uint16) *zip.FileHeader {
 
 // exportRecords writes the lines of the export, and calls visit for each one.
 func (c *Client) exportRecords(ctx context.Context, w io.Writer, visit func(*chatpb.ExportRecord)) error {
+	ctx = c.bindLogin(ctx)
 	records := listPages(func(token string) ([]*chatpb.ExportRecord, string, error) {
 		resp, err := callUnary(ctx, c, chatpb.NewAccountServiceClient, chatpb.AccountServiceClient.ExportAccount,
 			&chatpb.ExportAccountRequest{PageToken: token})

@@ -172,6 +172,7 @@ type FileURL struct {
 //
 // Errors: [ErrNoBucket].
 func (c *Client) FileURLs(ctx context.Context, uris ...string) (map[string]FileURL, error) {
+	ctx = c.bindLogin(ctx)
 	urls := map[string]FileURL{}
 	for batch := range slices.Chunk(uris, maxFileURLs) {
 		resp, err := callUnary(ctx, c, chatpb.NewFileServiceClient, chatpb.FileServiceClient.BatchGetFileURLs,
@@ -202,28 +203,27 @@ type transfer struct {
 	stallTimeout time.Duration
 }
 
-// run calls attempt for one node after another, as tryNodes does. The time
+// run calls try for one node after another, as tryNodes does. The time
 // limit of tryNodes ends no attempt, and begins anew when an attempt has got
 // further than all attempts before it. A few silent nodes would use up that
 // limit, so it also begins anew after a stall while a node is still untried.
 //
-// attempt must update t.position, and must pause the watchdog while it waits
+// try must update t.position, and must pause the watchdog while it waits
 // for the program. To end the transfer with an error that is not the fault of
 // the node, it returns a finalError.
 func (t *transfer) run(ctx context.Context, req proto.Message,
-	attempt func(context.Context, *connection, *watchdog) error) error {
+	try func(context.Context, *connection, *watchdog) error) error {
 	t.stallTimeout = minStallTimeout
 	var furthest int64
 	tried := map[*endpoint]bool{}
-	_, err := tryNodes(ctx, t.client, req, func(_ context.Context, conn *connection,
-		_ time.Duration) (result attemptResult[struct{}]) {
+	_, err := tryNodes(ctx, t.client, req, func(_ context.Context, a attempt) (result attemptResult[struct{}]) {
 		ctx, cancel := context.WithCancelCause(ctx)
 		defer cancel(nil)
-		watchdog := newWatchdog(conn, t.stallTimeout, func() { cancel(errStalled) })
+		watchdog := newWatchdog(a.conn, t.stallTimeout, func() { cancel(errStalled) })
 		defer watchdog.stop()
 
-		tried[conn.endpoint] = true
-		result.err = attempt(t.client.withCallMetadata(ctx, t.client.Token()), conn, watchdog)
+		tried[a.conn.endpoint] = true
+		result.err = try(t.client.withCallMetadata(ctx, a.token), a.conn, watchdog)
 		if final, ok := errors.AsType[finalError](result.err); ok {
 			return attemptResult[struct{}]{err: final.error, isFinal: true}
 		}
@@ -236,7 +236,7 @@ func (t *transfer) run(ctx context.Context, req proto.Message,
 			return result
 		}
 
-		result.err = fmt.Errorf("%s: %w for %v", conn.endpoint.addr, errStalled, t.stallTimeout)
+		result.err = fmt.Errorf("%s: %w for %v", a.conn.endpoint.addr, errStalled, t.stallTimeout)
 		willWaitLonger := t.stallTimeout < maxStallTimeout/2
 		if willWaitLonger || t.client.endpoints.hasUntried(tried) {
 			result.hasProgressed = true

@@ -27,14 +27,14 @@ func (c *Client) awaitNode(ctx context.Context) error {
 	candidates := slices.Clone(c.seeds)
 	start := time.Now()
 
-	resp, err := tryNodes(ctx, c, req, func(ctx context.Context, conn *connection, timeout time.Duration) result {
-		r := callNode(ctx, c, conn, chatpb.NewClusterServiceClient, chatpb.ClusterServiceClient.GetStatus, req, timeout)
+	resp, err := tryNodes(ctx, c, req, func(ctx context.Context, a attempt) result {
+		r := callNode(ctx, c, a, chatpb.NewClusterServiceClient, chatpb.ClusterServiceClient.GetStatus, req)
 		if r.err == nil || !fromWebServer.MatchString(r.err.Error()) {
 			return r
 		}
 
 		// A proxy may respond like that for a moment.
-		addr := conn.endpoint.addr
+		addr := a.conn.endpoint.addr
 		candidates = slices.DeleteFunc(candidates, func(other string) bool { return other == addr })
 		if len(candidates) == 0 && time.Since(start) >= maxDeniedTime {
 			return result{err: fmt.Errorf("%s is a web server, but %w", addr, errNeedsGRPC), isFinal: true}

@@ -112,7 +112,7 @@ func (c *Client) FindMentions(ctx context.Context, to Target, text string) (name
 		return nil, false
 	}
 
-	ctx, cancel := context.WithTimeout(ctx, mentionTimeout)
+	ctx, cancel := context.WithTimeout(c.bindLogin(ctx), mentionTimeout)
 	defer cancel()
 	slices.Sort(patterns)
 	found, isComplete := c.matchingMembers(ctx, to, slices.Compact(patterns))

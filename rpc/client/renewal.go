@@ -113,9 +113,9 @@ func (c *Client) startRenewal(rejected *sessionToken) (*renewal, error) {
 	switch {
 	case c.closed:
 		return nil, chaterr.ErrClosed
-	case !c.token.renewable:
+	case !c.login.token.renewable:
 		return nil, errLoggedOut
-	case c.token != rejected:
+	case c.login.token != rejected:
 		return nil, nil
 	}
 
@@ -142,8 +142,8 @@ func (c *Client) runRenewal(r, previous *renewal) {
 	r.err = err
 	r.end = time.Now()
 	r.pause = minTokenBackoff
-	if err == nil && c.token.renewable {
-		c.token = &sessionToken{value: token, renewable: true, login: c.token.login}
+	if err == nil && c.login.token.renewable {
+		c.login.token = &sessionToken{value: token, renewable: true, login: c.login}
 	} else if previous != nil && previous.err != nil {
 		r.pause = min(2*previous.pause, maxTokenBackoff)
 	}

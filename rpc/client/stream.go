@@ -48,6 +48,7 @@ func (s StreamState) String() string {
 // The writer reports the errors of [Client.Send], [ErrStreamEnded] if the
 // message was stopped or interrupted, and [ErrNoSuchMessage] if it was deleted.
 func (c *Client) Stream(ctx context.Context, target Target, draft Draft) *MessageWriter {
+	ctx = c.bindLogin(ctx)
 	draft.OperationID = cmp.Or(draft.OperationID, c.NewOperationID())
 
 	send := func(ctx context.Context, d Draft) (Receipt, error) {

@@ -25,39 +25,70 @@ type sessionToken struct {
 	settled   chan struct{} // closed when replacing returns to 0
 }
 
-// login lasts until this client logs out. The application may accept a token
-// even after that, so no node would end the subscriptions for good. The client
-// therefore ends them itself.
+// login lasts until this client logs out. Each call belongs to the login with
+// which it began, and uses only the tokens of that login.
+//
+// The application may accept a token even after the logout, so no node would
+// end the calls and subscriptions for good. The client therefore ends them
+// itself.
 type login struct {
 	ctx context.Context // canceled by end
 	end context.CancelFunc
 
-	// account is empty if the token came from an option. The mu of the Client
-	// guards it.
-	account string
+	// The mu of the Client guards the fields below.
+	account string        // empty if the token came from an option
+	token   *sessionToken // the newest one; never nil
 }
 
-// errLoginEnded ends the subscriptions of a client that has logged out.
+// errLoginEnded ends the calls and subscriptions of a login after its logout.
 var errLoginEnded = fmt.Errorf("%w: this client has logged out", chaterr.ErrUnauthenticated)
 
-// newSessionToken returns the first token of a login.
-func newSessionToken(value string, renewable bool) *sessionToken {
-	ctx, cancel := context.WithCancel(context.Background())
-	return &sessionToken{value: value, renewable: renewable, login: &login{ctx: ctx, end: cancel}}
+// newLogin returns a login with its first token.
+func newLogin(token string, renewable bool) *login {
+	l := &login{}
+	l.ctx, l.end = context.WithCancel(context.Background())
+	l.token = &sessionToken{value: token, renewable: renewable, login: l}
+	return l
+}
+
+// loginKey is the context key of the *login that bindLogin has stored.
+type loginKey struct{ client *Client }
+
+// bindLogin returns a context whose calls all belong to the same login. Each
+// method that makes several calls, or that makes its call later, begins with
+// bindLogin, because the client may log in as another user in between.
+func (c *Client) bindLogin(ctx context.Context) context.Context {
+	return context.WithValue(ctx, loginKey{c}, c.tokenFor(ctx).login)
+}
+
+// tokenFor returns the token with which a call begins.
+func (c *Client) tokenFor(ctx context.Context) *sessionToken {
+	if l, ok := ctx.Value(loginKey{c}).(*login); ok {
+		return c.newestToken(l)
+	}
+	return c.currentToken()
+}
+
+func (c *Client) newestToken(l *login) *sessionToken {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return l.token
 }
 
 func (c *Client) currentToken() *sessionToken {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.token
+	return c.login.token
 }
 
 // replaceToken runs a call that may replace the session. call gets the account
 // of that session, if it is known. It returns the new token, or "" if the session
 // was not replaced.
-func (c *Client) replaceToken(call func(account string) string) {
+func (c *Client) replaceToken(ctx context.Context, call func(ctx context.Context, account string) string) {
+	ctx = c.bindLogin(ctx)
+	old := c.tokenFor(ctx)
+
 	c.mu.Lock()
-	old := c.token
 	account := old.login.account
 	old.replacing++
 	if old.replacing == 1 {
@@ -65,14 +96,14 @@ func (c *Client) replaceToken(call func(account string) string) {
 	}
 	c.mu.Unlock()
 
-	value := call(account)
+	value := call(ctx, account)
 
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if value != "" {
 		old.successor = &sessionToken{value: value, login: old.login}
-		if c.token == old {
-			c.token = old.successor
+		if old.login.token == old {
+			old.login.token = old.successor
 		}
 	}
 	old.replacing--

@@ -84,6 +84,7 @@ type UploadOptions struct {
 // [ErrQuotaExceeded], [ErrTransferStalled], [ErrInvalid] for a wrong Size,
 // [ErrNoSuchRoom] and [ErrNotMember] for RoomID, and the errors of r.
 func (c *Client) Upload(ctx context.Context, r io.Reader, opts UploadOptions) (Attachment, error) {
+	ctx = c.bindLogin(ctx)
 	source, err := newUploadSource(r, opts.Size)
 	if err != nil {
 		return Attachment{}, err

@@ -97,7 +97,7 @@ func (l *LocalServer) Invoke(ctx context.Context, method string, req, resp any) 
 		return err
 	}
 
-	ctx = metadata.AppendToOutgoingContext(ctx, requester.Metadata(ctx)...)
+	ctx = metadata.AppendToOutgoingContext(requester.DropIdentity(ctx), requester.Metadata(ctx)...)
 	if err = conn.Invoke(ctx, method, req, resp); err != nil && grpcerr.Reason(err) == "" {
 		return fmt.Errorf("%w: %w", chaterr.ErrUnknownOutcome, cmp.Or(context.Cause(ctx), err))
 	}

@@ -58,6 +58,21 @@ func Metadata(ctx context.Context) (kv []string) {
 	return kv
 }
 
+// DropIdentity returns a context whose outgoing metadata has neither a token nor
+// a requester. A service often passes the metadata of its own caller on to
+// other services, and a client must not act as that caller.
+func DropIdentity(ctx context.Context) context.Context {
+	md, ok := metadata.FromOutgoingContext(ctx) // a copy
+	if !ok {
+		return ctx
+	}
+
+	md.Delete("authorization")
+	md.Delete(nameKey)
+	md.Delete(accountKey)
+	return metadata.NewOutgoingContext(ctx, md)
+}
+
 // CallHasUserLimits is [HasUserLimits] for an incoming call.
 func CallHasUserLimits(ctx context.Context) bool {
 	return len(metadata.ValueFromIncomingContext(ctx, callerKey)) > 0

@@ -12,11 +12,12 @@ import (
 	"io"
 )
 
-// These are the functions newMessageWriter, listMessages and withStopCheck of
-// package client.
+// These are the functions newMessageWriter, listMessages, Client.bindLogin and
+// withStopCheck of package client.
 var (
 	NewMessageWriter any
 	ListMessages     any
+	BindLogin        any
 	WithStopCheck    any
 )
 
