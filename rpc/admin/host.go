@@ -265,7 +265,7 @@ func (c *Client) Edit(ctx context.Context, roomID string, seq uint64, d client.D
 // Errors: [client.ErrNoSuchRoom], [client.ErrNoSuchMessage] for a thread.
 func (c *Client) History(ctx context.Context, target client.Target, q client.Query) iter.Seq2[client.Message, error] {
 	ctx = bindLogin(ctx, c.conn)
-	return listMessages(target, q, func(req *chatpb.ListMessagesRequest) (*chatpb.ListMessagesResponse, error) {
+	return listMessages(ctx, target, q, func(req *chatpb.ListMessagesRequest) (*chatpb.ListMessagesResponse, error) {
 		resp, err := c.host.ReadMessages(ctx, &adminpb.ReadMessagesRequest{Query: req})
 		return resp.GetPage(), describe("read messages", err)
 	})

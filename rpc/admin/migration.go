@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 
+	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/rpc/adminpb"
 	"example.com/chat/rpc/chatpb"
 )
@@ -52,6 +53,10 @@ func (c *Client) ImportFile(
 		SizeBytes: description.SizeBytes,
 	}
 	for {
+		if err := chaterr.FromContext(ctx); err != nil {
+			return nil, describe("import file", err)
+		}
+
 		req.Data = make([]byte, min(req.SizeBytes-req.Offset, importPartBytes))
 		if _, err := io.ReadFull(content, req.Data); err != nil {
 			return nil, describe("import file", err)

@@ -19,6 +19,7 @@ var newMessageWriter = wiring.NewMessageWriter.(func(
 ) *client.MessageWriter)
 
 var listMessages = wiring.ListMessages.(func(
+	ctx context.Context,
 	target client.Target,
 	query client.Query,
 	fetch func(*chatpb.ListMessagesRequest) (*chatpb.ListMessagesResponse, error),

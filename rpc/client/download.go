@@ -21,7 +21,7 @@ type Download struct {
 	// user has chosen the name, so save the file under [Attachment.SafeName].
 	File Attachment
 
-	content *io.PipeReader
+	content contextReader // the other end of output
 	cancel  context.CancelCauseFunc
 	started chan struct{} // closed when File is set
 	done    chan struct{} // closed when the goroutine has ended
@@ -48,9 +48,12 @@ type Download struct {
 func (c *Client) Download(ctx context.Context, uri string) (*Download, error) {
 	ctx = c.bindLogin(ctx)
 	d := &Download{transfer: transfer{client: c}, started: make(chan struct{}), done: make(chan struct{})}
-	d.content, d.output = io.Pipe()
-	ctx, d.cancel = context.WithCancelCause(ctx)
-	if !c.startGoroutine(func() { d.run(ctx, uri) }) {
+	d.content.ctx = ctx
+	d.content.reader, d.output = io.Pipe()
+
+	runCtx, cancel := context.WithCancelCause(ctx)
+	d.cancel = cancel
+	if !c.startGoroutine(func() { d.run(runCtx, uri) }) {
 		d.cancel(nil)
 		return nil, chaterr.ErrClosed
 	}
@@ -59,7 +62,7 @@ func (c *Client) Download(ctx context.Context, uri string) (*Download, error) {
 	case <-d.started:
 	case <-d.done:
 		if d.hash == nil {
-			return nil, context.Cause(ctx)
+			return nil, chaterr.WithContext(ctx, context.Cause(runCtx))
 		}
 	}
 	return d, nil

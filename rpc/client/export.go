@@ -104,7 +104,7 @@ func newZipHeader(name string, method uint16) *zip.FileHeader {
 // exportRecords writes the lines of the export, and calls visit for each one.
 func (c *Client) exportRecords(ctx context.Context, w io.Writer, visit func(*chatpb.ExportRecord)) error {
 	ctx = c.bindLogin(ctx)
-	records := listPages(func(token string) ([]*chatpb.ExportRecord, string, error) {
+	records := listPages(ctx, func(token string) ([]*chatpb.ExportRecord, string, error) {
 		resp, err := callUnary(ctx, c, chatpb.NewAccountServiceClient, chatpb.AccountServiceClient.ExportAccount,
 			&chatpb.ExportAccountRequest{PageToken: token})
 		return resp.GetRecords(), resp.GetNextPageToken(), err

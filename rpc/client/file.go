@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -251,3 +252,22 @@ var errStalled = errors.New("the transfer has not moved")
 
 // finalError is an error that no other node would cure.
 type finalError struct{ error }
+
+// contextReader reads until its context ends, and then fails with the error of
+// the context.
+type contextReader struct {
+	ctx    context.Context
+	reader io.Reader
+}
+
+func (r contextReader) Read(p []byte) (int, error) {
+	if err := chaterr.FromContext(r.ctx); err != nil {
+		return 0, err
+	}
+
+	n, err := r.reader.Read(p)
+	if err != nil {
+		err = cmp.Or(chaterr.FromContext(r.ctx), err)
+	}
+	return n, err
+}

@@ -89,4 +89,12 @@ func (n *realNode) intercept(ctx context.Context, method string, handle func() e
 	return handle()
 }
 
+// localClient returns a client within the process of the node.
+func (n *realNode) localClient(t *testing.T) *client.Client {
+	t.Helper()
+	c := must.Get(n.Leader().Client(t.Context(), "shop"))
+	t.Cleanup(func() { must.Do(c.Close()) })
+	return c
+}
+
 func errorOf[T any](_ T, err error) error { return err }

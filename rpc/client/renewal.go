@@ -101,7 +101,7 @@ func (c *Client) renewToken(ctx context.Context, rejected *sessionToken) (time.T
 		if c.ctx.Err() != nil {
 			return time.Time{}, chaterr.ErrClosed
 		}
-		return time.Time{}, newTokenError(fmt.Errorf("no response yet: %w", context.Cause(ctx)))
+		return time.Time{}, newTokenError(fmt.Errorf("no response yet: %w", chaterr.FromContext(ctx)))
 	}
 }
 

@@ -41,7 +41,7 @@ type SearchQuery struct {
 // Errors: those of [Client.History] if [SearchQuery.In] is set.
 func (c *Client) Search(ctx context.Context, words string, q SearchQuery) iter.Seq2[Message, error] {
 	ctx = c.bindLogin(ctx)
-	return listPages(func(token string) ([]*chatpb.Message, string, error) {
+	return listPages(ctx, func(token string) ([]*chatpb.Message, string, error) {
 		req := &chatpb.SearchMessagesRequest{Words: words, Sender: q.Sender, PageToken: token}
 		if q.In != (Target{}) {
 			req.Target = q.In.proto()

@@ -40,7 +40,9 @@ func (s StreamState) String() string {
 //
 // The first write sends the draft, with the written text after [Draft.Text].
 // If the text stays empty, nothing is sent. [Draft.Choices] appear when the
-// message is finished. If ctx ends, the message is marked as interrupted.
+// message is finished. If ctx ends, the writer accepts no more text. It then
+// has two seconds to send the text that it has accepted, and to mark the
+// message as interrupted.
 //
 // A second writer with the same [Draft.OperationID] adds no second message. Its
 // first write must be the same, and it must continue with the same text.

@@ -23,7 +23,7 @@ func (c *Client) FollowedThreads(ctx context.Context) iter.Seq2[Room, error] {
 
 func (c *Client) listThreads(ctx context.Context, roomID string, onlyFollowed bool) iter.Seq2[Room, error] {
 	ctx = c.bindLogin(ctx)
-	return listPages(func(token string) ([]*chatpb.Room, string, error) {
+	return listPages(ctx, func(token string) ([]*chatpb.Room, string, error) {
 		resp, err := callUnary(ctx, c, chatpb.NewRoomServiceClient, chatpb.RoomServiceClient.ListThreads,
 			&chatpb.ListThreadsRequest{RoomId: roomID, OnlyFollowed: onlyFollowed, PageToken: token})
 		return resp.GetThreads(), resp.GetNextPageToken(), err

@@ -84,8 +84,12 @@ type UploadOptions struct {
 // [ErrQuotaExceeded], [ErrTransferStalled], [ErrInvalid] for a wrong Size,
 // [ErrNoSuchRoom] and [ErrNotMember] for RoomID, and the errors of r.
 func (c *Client) Upload(ctx context.Context, r io.Reader, opts UploadOptions) (Attachment, error) {
+	if err := chaterr.FromContext(ctx); err != nil {
+		return Attachment{}, err
+	}
+
 	ctx = c.bindLogin(ctx)
-	source, err := newUploadSource(r, opts.Size)
+	source, err := newUploadSource(ctx, r, opts.Size)
 	if err != nil {
 		return Attachment{}, err
 	}
@@ -133,6 +137,10 @@ func (u *upload) sendToNode(ctx context.Context, conn *connection, watchdog *wat
 	u.position = 0
 	err = stream.Send(u.header)
 	for err == nil {
+		if ctx.Err() != nil { // gRPC may accept some more frames
+			return ctx.Err()
+		}
+
 		watchdog.setPaused(true)
 		if u.onProgress != nil {
 			u.onProgress(u.position, u.source.size)
@@ -179,7 +187,7 @@ type uploadSource struct {
 }
 
 // newUploadSource finds out the size of the content if size is 0.
-func newUploadSource(r io.Reader, size int64) (*uploadSource, error) {
+func newUploadSource(ctx context.Context, r io.Reader, size int64) (*uploadSource, error) {
 	if size < 0 {
 		return nil, grpcerr.Invalid("Size", "is negative; leave it 0 if it is unknown")
 	}
@@ -193,12 +201,12 @@ func newUploadSource(r io.Reader, size int64) (*uploadSource, error) {
 		}
 	}
 
-	head, err := io.ReadAll(io.LimitReader(r, maxHeadBytes+1))
+	head, err := io.ReadAll(io.LimitReader(contextReader{ctx, r}, maxHeadBytes+1))
 	switch {
 	case err != nil:
 		return nil, readError(err)
 	case len(head) <= maxHeadBytes:
-		return newUploadSource(bytes.NewReader(head), size)
+		return newUploadSource(ctx, bytes.NewReader(head), size)
 	case size == 0:
 		return nil, grpcerr.Invalid("Size", "is needed for more than 4 MiB from a reader that cannot seek")
 	}

@@ -171,7 +171,7 @@ func (w *MessageWriter) CloseWithError(err error) error {
 // its context has ended. The caller holds mu.
 func (w *MessageWriter) checkOpen() bool {
 	if w.closeErr == nil && w.ctx.Err() != nil {
-		w.err = context.Cause(w.ctx)
+		w.err = chaterr.FromContext(w.ctx)
 		if !w.isRunning && w.receipt.Seq == 0 {
 			// Begin no message now.
 			w.unsent = ""
@@ -246,6 +246,7 @@ func (w *MessageWriter) recordResult(err error, isLast bool) bool {
 	defer w.mu.Unlock()
 	w.receipt = w.message.first
 	if isLast || err != nil {
+		err = chaterr.WithContext(w.ctx, err)
 		w.isDone = true
 		w.isRunning = false
 		w.unsent = ""

@@ -159,7 +159,10 @@ func (m *Mirror) nextEvent(ctx context.Context) (client.Event, error) {
 	defer cancel(nil)
 
 	m.mu.Lock()
-	m.wake = func() { cancel(errStale) }
+	m.wake = func() {
+		// Next returns no event once ctx has ended, so give it a moment.
+		time.AfterFunc(time.Millisecond, func() { cancel(errStale) })
+	}
 	if len(m.stale) > 0 {
 		m.wake()
 	}

@@ -43,7 +43,7 @@ func (a *Application) Admin() *admin.Client { return newAdminClient(a) }
 func (a *Application) Client(ctx context.Context, user string) (*client.Client, error) {
 	server, err := a.awaitServer(ctx)
 	if err != nil {
-		return nil, err
+		return nil, chaterr.WithContext(ctx, err)
 	}
 
 	c, err := client.Dial(ctx, []string{"in-process:0"}, client.WithoutDiscovery(),
