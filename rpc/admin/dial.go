@@ -108,12 +108,23 @@ func (c remoteConn) Invoke(ctx context.Context, method string, req, resp any) er
 	if resp, ok := resp.(*adminpb.GetStatusResponse); ok {
 		return c.getStatus(ctx, resp)
 	}
-	return c.TryNodes(ctx, func(addr string) (bool, error) {
+
+	var unknown error // of an attempt that may have succeeded
+	err := c.TryNodes(ctx, func(addr string) (bool, error) {
 		ctx, cancel := context.WithTimeout(ctx, callTimeout)
 		defer cancel()
 		err := c.Operator.Invoke(ctx, addr, method, req, resp)
+		if errors.Is(err, chaterr.ErrUnknownOutcome) {
+			unknown = err
+			return !isIdempotent(method), err
+		}
 		return !concernsNode(err), err
 	})
+
+	if err == nil || errors.Is(err, chaterr.ErrUnknownOutcome) || grpcerr.ProvesNoEffect(err) {
+		return err
+	}
+	return cmp.Or(unknown, err)
 }
 
 // concernsNode reports whether a call has failed because of the node that has

@@ -201,6 +201,7 @@ const (
 type transfer struct {
 	client       *Client
 	position     int64 // in the file, in bytes
+	isSent       bool  // the attempt has sent a whole upload, which the node may store
 	stallTimeout time.Duration
 }
 
@@ -223,12 +224,14 @@ func (t *transfer) run(ctx context.Context, req proto.Message,
 		watchdog := newWatchdog(a.conn, t.stallTimeout, func() { cancel(errStalled) })
 		defer watchdog.stop()
 
+		t.isSent = false
 		tried[a.conn.endpoint] = true
 		result.err = try(t.client.withCallMetadata(ctx, a.token), a.conn, watchdog)
 		if final, ok := errors.AsType[finalError](result.err); ok {
 			return attemptResult[struct{}]{err: final.error, isFinal: true}
 		}
 
+		result.maybeReceived = t.isSent
 		result.hasProgressed = t.position > furthest
 		furthest = max(furthest, t.position)
 		result.timedOut = result.err != nil && errors.Is(context.Cause(ctx), errStalled)

@@ -135,7 +135,12 @@ func TestTransfer_GivesUp(t *testing.T) {
 			start := time.Now()
 			_, uploadErr := cl.Upload(t.Context(), strings.NewReader("ab"), UploadOptions{})
 			_, downloadErr := downloadAll(t.Context(), cl)
-			if !errors.Is(uploadErr, ErrNoLeader) || !errors.Is(downloadErr, ErrNoLeader) || time.Since(start) > 3*time.Minute {
+
+			want := ErrNoLeader
+			if name == "silent" { // the node has received the whole file
+				want = ErrUnknownOutcome
+			}
+			if !errors.Is(uploadErr, want) || !errors.Is(downloadErr, ErrNoLeader) || time.Since(start) > 3*time.Minute {
 				t.Errorf("%s: got %v and %v after %v", name, uploadErr, downloadErr, time.Since(start))
 			}
 		})

@@ -78,7 +78,8 @@ type UploadOptions struct {
 // for 30 seconds, or a few minutes if the nodes are unresponsive. ctx cannot
 // interrupt a call of r.Read. If the bucket fails, Upload retries three times.
 //
-// After an error, retry the upload: an unused file does no harm.
+// After an error, retry the upload: an unused file does no harm, but counts
+// towards the quota until it expires.
 //
 // Errors: [ErrNoBucket], [ErrBucketUnavailable], [ErrFileTooLarge],
 // [ErrQuotaExceeded], [ErrTransferStalled], [ErrInvalid] for a wrong Size,
@@ -164,6 +165,7 @@ func (u *upload) sendToNode(ctx context.Context, conn *connection, watchdog *wat
 		return err
 	}
 
+	u.isSent = err == nil
 	buffered := min(u.position, maxBufferedBytes)
 	watchdog.extend(time.Duration(buffered) * time.Second / slowBytesPerSecond)
 	u.response, err = stream.CloseAndRecv()

@@ -387,15 +387,21 @@ func retryCall(ctx context.Context, call func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, streamTimeout)
 	defer cancel()
 
+	var unknown error // of an attempt that may have succeeded
 	for {
 		err := call(ctx)
-		mayPass := errors.Is(err, chaterr.ErrUnknownOutcome) || errors.Is(err, chaterr.ErrNoLeader) ||
-			errors.Is(err, chaterr.ErrOverloaded)
-		if !mayPass {
+		switch {
+		case errors.Is(err, chaterr.ErrUnknownOutcome):
+			unknown = err
+		case errors.Is(err, chaterr.ErrNoLeader), errors.Is(err, chaterr.ErrOverloaded):
+		case err == nil, grpcerr.ProvesNoEffect(err):
 			return err
+		default:
+			return cmp.Or(unknown, err)
 		}
+
 		if !sleepContext(ctx, overloadBackoff(err)) {
-			return err
+			return cmp.Or(unknown, err)
 		}
 	}
 }

@@ -171,6 +171,28 @@ func IsTemporary(code codes.Code) bool {
 	}
 }
 
+// ProvesNoEffect reports whether the error of a retry proves that the earlier
+// attempts of the call have had no effect either.
+//
+// Most rejections do: the cluster checks the operation ID before its rules, and
+// would have returned the stored result. But an error that concerns the caller,
+// the connection or the node arises before this check, and proves nothing.
+func ProvesNoEffect(err error) bool {
+	switch Reason(err) {
+	case "", HostRejected, Internal, "UNKNOWN_OUTCOME":
+		return false
+	case "UNAUTHENTICATED", "LOGIN_TOO_OLD", "ACCOUNT_DISABLED", "RATE_LIMITED":
+		return false
+	case "TLS_REQUIRED", "PEER_REJECTED", "OTHER_CLUSTER":
+		return false
+	case "NO_LEADER", "DRAINING", "CLOSED", "NODE_REMOVED", "OVERLOADED", "FAULT", "DIVERGED",
+		"NO_SPACE", "UPGRADE_NEEDED", "BUCKET_UNAVAILABLE":
+		return false
+	default:
+		return true
+	}
+}
+
 // NameHostRejection adds the reason [HostRejected] to an error with which the
 // application has rejected a call. Without a reason, clients would take the
 // rejection for the error of a proxy, and would retry the call.
