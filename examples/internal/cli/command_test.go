@@ -263,7 +263,7 @@ func TestListen(t *testing.T) {
 			return last
 		}
 
-		first := listen("listen --json", `{"event":"listening"}`)
+		first := listen("listen --json", `.4294967295","event":"listening"}`)
 		if first["event"] != "message" || first["conversation"] != "alice" || first["sender"] != "alice" || first["text"] != "hello" {
 			t.Errorf("got %v", first)
 		}

@@ -155,7 +155,7 @@ func listen(ctx context.Context, s *session, in arguments) error {
 	if err != nil {
 		return err
 	}
-	s.out.print(map[string]any{"event": "listening"}, "listening; Ctrl-C ends")
+	s.out.print(map[string]any{"event": "listening", "cursor": sub.Cursor()}, "listening; Ctrl-C ends")
 
 	l := &listener{session: s, out: s.out, user: s.user, growing: growingMessages{}}
 	return l.showAll(ctx, sub)
