@@ -1,7 +1,7 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import { createClient, type CallOptions, type Client as Service, type Transport } from "@connectrpc/connect";
-import { anySignal } from "../base/abort.ts";
-import { isAfter } from "../base/cursor.ts";
+import { anySignal, throwIfAborted, untilAborted } from "../base/abort.ts";
+import { cursorBefore, isAfter } from "../base/cursor.ts";
 import { EndpointList } from "../transport/endpoints.ts";
 import { ChatError, reason } from "../base/errors.ts";
 import { exportRecords, exportZip } from "./export.ts";
@@ -90,7 +90,7 @@ export interface EventOptions {
    */
   cursor?: string | Promise<string>;
 
-  /** Aborting this signal ends the subscription without an error. */
+  /** Aborting this signal ends the subscription without an error or further events. */
   signal?: AbortSignal;
 
   /**
@@ -131,6 +131,14 @@ export interface EventOptions {
  */
 export interface Subscription extends AsyncGenerator<Event, void, undefined> {
   /**
+   * The position at which a later subscription continues without a gap: the
+   * cursor of the last event that the program has received, or the start of the
+   * subscription. Without {@link EventOptions.cursor}, it is "" until
+   * {@link EventOptions.onLive} is first called with true, so store it there.
+   */
+  readonly cursor: string;
+
+  /**
    * watchPresence replaces the set of users whose presence
    * {@link EventOptions.onSignal} receives. For each user, onSignal first
    * receives the current presence, and then each change. The same presence may
@@ -157,6 +165,9 @@ export interface Subscription extends AsyncGenerator<Event, void, undefined> {
  * The message of an error is meant for users. Programs use {@link reason} and
  * {@link retryable}. A call that the program aborts rejects with the reason of
  * its AbortSignal.
+ *
+ * A call never acts as a user who has logged in after its start. A writer, a
+ * search or an export then fails with UNAUTHENTICATED.
  */
 export class Client {
   /** The methods for accounts and sessions. */
@@ -314,6 +325,7 @@ export class Client {
    * session has already ended.
    */
   async logout(): Promise<void> {
+    const login = this.#session.bind();
     try {
       await this.accounts.logout({});
     } catch (err) {
@@ -321,7 +333,7 @@ export class Client {
       // UNKNOWN_OUTCOME, and its cause is UNAUTHENTICATED.
       const cause = err instanceof ChatError ? err.cause : undefined;
       if (reason(err) !== "UNAUTHENTICATED" && reason(cause) !== "UNAUTHENTICATED") throw err;
-      this.#session.end();
+      login.end();
     }
   }
 
@@ -332,7 +344,19 @@ export class Client {
    * before the first write.
    */
   stream(target: StreamTarget, draft: StreamDraft = {}): MessageWriter {
-    return new MessageWriter(this.messages, target, draft);
+    return new MessageWriter(this.#bindMessages(), target, draft);
+  }
+
+  /** #bindMessages returns methods that fail once the current login is over. */
+  #bindMessages(): Service<typeof MessageService> {
+    const login = this.#session.bind();
+    return createClient(MessageService, {
+      unary: async (...args) => {
+        login.check();
+        return this.#transport.unary(...args);
+      },
+      stream: this.#transport.stream,
+    });
   }
 
   /**
@@ -340,16 +364,8 @@ export class Client {
    * It reads one page at a time while the program iterates. The call option
    * timeoutMs applies to each page.
    */
-  async *search(
-    query: MessageInitShape<typeof SearchMessagesRequestSchema>,
-    o?: CallOptions,
-  ): AsyncGenerator<Message, void> {
-    const request = { ...query };
-    do {
-      const page = await this.messages.searchMessages(request, o);
-      yield* page.messages;
-      request.pageToken = page.nextPageToken;
-    } while (request.pageToken);
+  search(query: MessageInitShape<typeof SearchMessagesRequestSchema>, o?: CallOptions): AsyncGenerator<Message, void> {
+    return searchPages(this.#bindMessages(), query, o);
   }
 
   /**
@@ -358,7 +374,7 @@ export class Client {
    * applies to each page.
    */
   async export(o?: CallOptions): Promise<Blob> {
-    return (await exportRecords(this, o)).lines;
+    return (await exportRecords(this, this.#session.bind(), o)).lines;
   }
 
   /**
@@ -367,7 +383,7 @@ export class Client {
    * missing.txt lists files that are corrupt, or were deleted meanwhile.
    */
   exportZip(o?: CallOptions): Promise<Blob> {
-    return exportZip(this, o);
+    return exportZip(this, this.#session.bind(), o);
   }
 
   /**
@@ -398,6 +414,7 @@ export class Client {
       // Other tabs may share the stream, so an exception in a callback of the
       // program must not end it. The callbacks therefore run in a microtask.
       queueMicrotask(() => {
+        if (o.signal?.aborted) return;
         if (isNewStream) o.onStream?.();
         for (const signal of signals) if (request.includes(signal)) o.onSignal?.(signal);
       }),
@@ -406,7 +423,12 @@ export class Client {
 
     const watchPresence = (users: Iterable<string>) => request.update({ presenceUsers: toPresenceUsers(users) });
     const { source, loggedOut } = this.#session;
-    return Object.assign(this.#readEvents(o, source ?? this.token, loggedOut, request), { watchPresence });
+    const setCursor = (cursor: string) => {
+      subscription.cursor = cursor;
+    };
+    const events = this.#readEvents(o, source ?? this.token, loggedOut, request, setCursor);
+    const subscription = Object.assign(events, { watchPresence, cursor: typeof o.cursor === "string" ? o.cursor : "" });
+    return subscription;
   }
 
   async *#readEvents(
@@ -414,8 +436,15 @@ export class Client {
     token: string | TokenSource,
     loggedOut: AbortSignal,
     request: SignalRequest,
+    setCursor: (cursor: string) => void,
   ): AsyncGenerator<Event, void, undefined> {
-    const start = await o.cursor;
+    const start = await untilAborted(Promise.resolve(o.cursor), o.signal).catch((err) => {
+      if (!o.signal?.aborted) throw err;
+      return "";
+    });
+    if (o.signal?.aborted) return;
+    if (start) setCursor(start);
+
     const { visibility } = this.#transport;
     const updateAway = () => request.update({ away: visibility.isHidden });
     updateAway();
@@ -447,11 +476,20 @@ export class Client {
       for (let cursor = start ?? ""; ; ) {
         try {
           for await (const frame of this.#readFrames(token, { ...options, cursor }, open)) {
+            if (o.signal?.aborted) return;
+            if (!cursor) setCursor(frame.events.length ? cursorBefore(frame.events[0].cursor) : frame.cursor);
             wasAccepted = true;
             setLive(true);
-            // A newer node may send kinds of events that this client does not
-            // know.
-            for (const event of frame.events) if (event.kind.case) yield event;
+
+            for (const event of frame.events) {
+              if (o.signal?.aborted) return;
+              // A newer node may send kinds of events that this client does not
+              // know.
+              if (!event.kind.case) continue;
+
+              setCursor(event.cursor);
+              yield event;
+            }
             if (!cursor || isAfter(frame.cursor, cursor)) cursor = frame.cursor;
           }
           break;
@@ -484,6 +522,22 @@ export class Client {
     const stream = new SharedStream(name, open, options, (frame) => this.#session.updateFromFrame(frame));
     return subscribeShared(stream, open, options);
   }
+}
+
+async function* searchPages(
+  messages: Service<typeof MessageService>,
+  query: MessageInitShape<typeof SearchMessagesRequestSchema>,
+  o?: CallOptions,
+): AsyncGenerator<Message, void> {
+  const request = { ...query };
+  do {
+    const page = await messages.searchMessages(request, o);
+    for (const message of page.messages) {
+      throwIfAborted(o?.signal);
+      yield message;
+    }
+    request.pageToken = page.nextPageToken;
+  } while (request.pageToken);
 }
 
 function toAbsoluteURL(url: string): string {

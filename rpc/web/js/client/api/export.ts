@@ -3,6 +3,7 @@ import type { CallOptions, Client as Service } from "@connectrpc/connect";
 import { reason } from "../base/errors.ts";
 import type { Files } from "./files.ts";
 import { ExportRecordSchema, type AccountService } from "../../gen/raftchat/v1/account_pb.ts";
+import type { Login } from "../transport/session.ts";
 import { isStoredFile } from "../transport/transfer.ts";
 import { createZip } from "../base/zip.ts";
 
@@ -16,7 +17,7 @@ interface Client {
  * exportRecords returns the lines of an export, and the names of the user's
  * stored files by their URIs.
  */
-export async function exportRecords(client: Client, o?: CallOptions) {
+export async function exportRecords(client: Client, login: Login, o?: CallOptions) {
   const parts: Blob[] = [];
   const files = new Map<string, string>();
   const add = (uri: string, name: string) => {
@@ -25,6 +26,7 @@ export async function exportRecords(client: Client, o?: CallOptions) {
 
   let pageToken = "";
   do {
+    login.check();
     const page = await client.accounts.exportAccount({ pageToken }, o);
     parts.push(new Blob(page.records.map((record) => `${toJsonString(ExportRecordSchema, record)}\n`)));
     for (const { kind } of page.records) {
@@ -42,8 +44,8 @@ export async function exportRecords(client: Client, o?: CallOptions) {
 }
 
 /** exportZip implements Client.exportZip. */
-export async function exportZip(client: Client, o?: CallOptions): Promise<Blob> {
-  const { lines, files } = await exportRecords(client, o);
+export async function exportZip(client: Client, login: Login, o?: CallOptions): Promise<Blob> {
+  const { lines, files } = await exportRecords(client, login, o);
 
   const entries = new Map([["account.jsonl", lines]]);
   const missing: string[] = [];
@@ -51,6 +53,7 @@ export async function exportZip(client: Client, o?: CallOptions): Promise<Blob> 
     // 55 characters have at most 220 bytes, so the name fits any file system.
     const safeName = [...name.replace(/[<>:"|?*/\\\p{Cc}\p{Bidi_Control}]/gu, "_")].slice(-55).join("");
     try {
+      login.check();
       const content = await client.files.download(uri, { signal: o?.signal });
       entries.set(`files/${uri.split(":")[1]}-${safeName}`, content);
     } catch (err) {

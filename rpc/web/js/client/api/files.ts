@@ -1,4 +1,4 @@
-import { anySignal } from "../base/abort.ts";
+import { anySignal, untilAborted } from "../base/abort.ts";
 import { toContent, type Content } from "../base/blob.ts";
 import { ChatError } from "../base/errors.ts";
 import { URLCache } from "./fileurls.ts";
@@ -87,7 +87,11 @@ export class Files {
   async upload(file: Blob, o: UploadOptions = {}): Promise<Attachment> {
     const query = new URLSearchParams({ name: o.name ?? (file as File).name ?? "" });
     if (o.roomId) query.set("room_id", o.roomId);
-    const content = o.keepMetadata ? toContent(file) : await withoutMetadata(file);
+
+    const login = this.#transport.session.bind();
+    const content = o.keepMetadata ? toContent(file) : await untilAborted(withoutMetadata(file), o.signal);
+    login.check();
+
     const attachment = await upload(this.#transport, content, String(query), o);
     if (!attachment.mediaType.startsWith("image/")) return attachment;
 

@@ -31,3 +31,10 @@ export function isAfter(a: string, b: string): boolean {
   const [indexB, numberB] = parse(b);
   return indexA > indexB || (indexA === indexB && numberA > numberB);
 }
+
+/** cursorBefore returns the last position before the cursor of an event. */
+export function cursorBefore(cursor: string): string {
+  const [index, number] = parse(cursor);
+  const position = number ? [index, number - 1] : [index - 1, 2 ** 32 - 1];
+  return [clusterOf(cursor), ...position].join(".");
+}

@@ -1,9 +1,18 @@
 import { timestampMs, type Timestamp } from "@bufbuild/protobuf/wkt";
 import { clusterOf, indexOf } from "../base/cursor.ts";
-import { reason } from "../base/errors.ts";
+import { ChatError, reason } from "../base/errors.ts";
 import type { SubscribeResponse } from "../../gen/raftchat/v1/event_pb.ts";
 import type { Checkpoint } from "./checkpoint.ts";
 import type { TokenSource } from "./renewal.ts";
+
+/** Login lasts until the client logs out, or logs in as another user. */
+export interface Login {
+  /** check throws if new calls of the client no longer belong to this login. */
+  check(): void;
+
+  /** end aborts its loggedOut, and makes the client forget its token. */
+  end(): void;
+}
 
 /** Session is the state that all calls of a client share. */
 export class Session {
@@ -61,9 +70,24 @@ export class Session {
     this.account = account;
   }
 
-  /** end forgets the token, and aborts loggedOut. */
-  end() {
-    this.#login.abort();
+  /**
+   * bind returns the current login. Work that outlasts one call needs it,
+   * because the client may log in as another user meanwhile.
+   */
+  bind(): Login {
+    const login = this.#login;
+    return {
+      check: () => {
+        if (login !== this.#login) throw new ChatError("UNAUTHENTICATED", "this client has logged out");
+      },
+      end: () => {
+        login.abort();
+        if (login === this.#login) this.#clear();
+      },
+    };
+  }
+
+  #clear() {
     this.#login = new AbortController();
     this.token = "";
     this.account = "";

@@ -47,7 +47,8 @@ const partBytes = 64 << 10;
 /** upload sends a file to one node after another, until one has stored it. */
 export function upload(t: FailoverTransport, file: Content, query: string, o: TransferOptions): Promise<Attachment> {
   const transfer = { position: 0 };
-  return t.tryNodes({ signal: o.signal, timeout: stallTimeout, transfer }, async ({ baseUrl }, attempt) => {
+  const call = { signal: o.signal, timeout: stallTimeout, transfer, changesState: true, isHarmless: true };
+  return t.tryNodes(call, async ({ baseUrl }, attempt) => {
     await checkReadable(file);
 
     const { watchdog } = attempt;

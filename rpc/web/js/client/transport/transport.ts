@@ -3,7 +3,7 @@ import type { DescMessage, DescMethodUnary, MessageInitShape, MessageShape } fro
 import type { ContextValues, StreamResponse, Transport, UnaryResponse } from "@connectrpc/connect";
 import { createConnectTransport } from "@connectrpc/connect-web";
 import type { LoginResponse } from "../../gen/raftchat/v1/account_pb.ts";
-import { anySignal, throwIfAborted, timeoutSignal } from "../base/abort.ts";
+import { anySignal, throwIfAborted, timeoutSignal, untilAborted } from "../base/abort.ts";
 import {
   checkpointKey,
   hasMoved,
@@ -72,7 +72,15 @@ export interface Call {
 
   /** The milliseconds for which the first node may be unresponsive. */
   timeout: number;
+
+  /** Whether an attempt without a response may have taken effect. */
   changesState?: boolean;
+
+  /**
+   * Whether a lost attempt leaves only something that nobody uses, such as a
+   * file or a first session. Such an attempt must not hide a rejection.
+   */
+  isHarmless?: boolean;
   replacesSession?: boolean;
 
   /** The token of the first attempt. The default is that of the session. */
@@ -138,8 +146,9 @@ export class FailoverTransport implements Transport {
       this.session.pushToken = pushToken;
     }
     if (endsSession(method, init)) {
+      const login = this.session.bind();
       const response = await call;
-      this.session.end();
+      login.end();
       return response;
     }
     if (!replacesSession(method)) return call;
@@ -167,13 +176,21 @@ export class FailoverTransport implements Transport {
     init: MessageInitShape<I>,
     checkpoint?: Checkpoint,
   ): Promise<UnaryResponse<I, O>> {
-    const changesState = "operationId" in method.input.field;
-    const { request, size } = this.#createRequest(method.input, init, changesState);
+    const hasOperationId = "operationId" in method.input.field;
+    const { request, size } = this.#createRequest(method.input, init, hasOperationId);
     if (this.exposed && hasCredentials(method, request)) throw tlsRequired(this.exposed);
 
     // For this method, the node waits for servers that do not respond.
     const timeout = method.name === "Diagnose" ? maxResponseTimeout : responseTimeout;
-    const call = { signal, timeoutMs, header, timeout, changesState, replacesSession: replacesSession(method) };
+    const call = {
+      signal,
+      timeoutMs,
+      header,
+      timeout,
+      changesState: !isRead(method),
+      isHarmless: ["Login", "CreateGuest"].includes(method.name) && !this.session.token,
+      replacesSession: replacesSession(method),
+    };
     if (!checkpoint) return this.#send(call, method, request, size);
 
     // After a restore, the call continues in the new cluster, unless it would
@@ -193,9 +210,9 @@ export class FailoverTransport implements Transport {
 
       if (this.session.cluster) this.session.cluster = cluster;
       for (const t of this.trackers) if (t.checkpoint.cluster !== cluster) t.replaced.abort();
-      if (changesState && hasMoved(checkpoint, { cluster })) throw movedError();
+      if (hasOperationId && hasMoved(checkpoint, { cluster })) throw movedError();
 
-      const isSafe = !changesState || (await hasSurvived(this, checkpoint, request as object, { signal, timeoutMs }));
+      const isSafe = !hasOperationId || (await hasSurvived(this, checkpoint, request as object, { signal, timeoutMs }));
       if (!isSafe) throw new ChatError("OTHER_CLUSTER", "the message was lost in a restore of the cluster");
     }
   }
@@ -247,6 +264,7 @@ export class FailoverTransport implements Transport {
     const maxTimeout = transfer ? maxStallTimeout : maxResponseTimeout;
 
     for (let timeout = call.timeout, isFirst = true; ; isFirst = false) {
+      throwIfAborted(signal);
       try {
         if (tokens) token = await tokens.next(ended);
       } catch (err) {
@@ -254,6 +272,7 @@ export class FailoverTransport implements Transport {
         throw maybeDone ? unknownOutcome(err as ChatError) : err;
       }
 
+      throwIfAborted(signal);
       const endpoint = this.endpoints.pick(isFirst);
       tried.add(endpoint);
       const headers = this.session.headers(token, call.header);
@@ -302,13 +321,15 @@ export class FailoverTransport implements Transport {
         }
 
         // A call that replaces the session would wait for itself.
-        const successor = !call.replacesSession && (await this.session.successor(token, failure.error));
+        const successor =
+          !call.replacesSession && (await untilAborted(this.session.successor(token, failure.error), signal));
         if (successor) {
           token = successor;
           continue;
         }
 
-        if (!failure.retryDelay || Date.now() + failure.retryDelay > deadline) throw rejectionError(failure, maybeDone);
+        if (!failure.retryDelay || Date.now() + failure.retryDelay > deadline)
+          throw rejectionError(failure, maybeDone && !call.isHarmless);
         backoff = sleep(failure.retryDelay, ended);
       } else if (failure.errorClass === "overloaded") {
         this.endpoints.markWorking(endpoint);
@@ -323,7 +344,7 @@ export class FailoverTransport implements Transport {
         backoff = sleep(delay * (1 + Math.random() / 2), ended);
       } else {
         const deniedTime = denied.update(failure.denied);
-        if (deniedTime >= maxDeniedTime) throw rejectionError(failure, maybeDone);
+        if (deniedTime >= maxDeniedTime) throw rejectionError(failure, maybeDone && !call.isHarmless);
 
         this.endpoints.markFailed(endpoint, failure.errorClass === "notDone", watchdog);
         if (watchdog.timedOut) {
@@ -344,11 +365,11 @@ export class FailoverTransport implements Transport {
 
   /**
    * #createRequest returns a valid request and its size in bytes. The request
-   * has an operation ID if the method changes the state.
+   * has an operation ID if its schema has that field.
    */
-  #createRequest<I extends DescMessage>(schema: I, init: MessageInitShape<I>, changesState: boolean) {
+  #createRequest<I extends DescMessage>(schema: I, init: MessageInitShape<I>, hasOperationId: boolean) {
     let request = create(schema, init);
-    if (changesState && !(request as { operationId?: string }).operationId) {
+    if (hasOperationId && !(request as { operationId?: string }).operationId) {
       // The request is copied, because the caller may use its object again.
       request = { ...request, operationId: createOperationId(this.session.time) };
     }
@@ -400,9 +421,29 @@ function post<I extends DescMessage, O extends DescMessage>(
  */
 const replacesSession = ({ name }: { name: string }) => name === "ChangePassword" || name === "Login";
 
+/**
+ * isRead reports whether a method is known to have no effect. The lack of an
+ * operation ID does not show that: Login has none, and ends a session.
+ */
+const isRead = ({ name }: { name: string }) =>
+  /^(Get|BatchGet|List|Search|Find|Read|Export|Diagnose)(?![a-z])/.test(name);
+
 /** endsSession reports whether a request ends the session of the caller. */
 const endsSession = ({ name, parent }: DescMethodUnary, { sessionId }: Record<string, unknown>) =>
   parent.name === "AccountService" && (name === "DeleteAccount" || (name === "Logout" && !sessionId));
+
+/** A node rejects a call for these reasons before it checks the operation ID. */
+const reasonsBeforeLog = [
+  "UNAUTHENTICATED",
+  "LOGIN_TOO_OLD",
+  "ACCOUNT_DISABLED",
+  "RATE_LIMITED",
+  "TLS_REQUIRED",
+  "NO_SPACE",
+  "UPGRADE_NEEDED",
+  "BUCKET_UNAVAILABLE",
+  "INTERNAL",
+];
 
 /**
  * rejectionError returns the error of a rejected call. maybeDone says that an
@@ -413,7 +454,7 @@ const endsSession = ({ name, parent }: DescMethodUnary, { sessionId }: Record<st
  * before it reached the log, the outcome remains unknown.
  */
 function rejectionError({ error: err, byChat }: Failure, maybeDone: boolean): ChatError {
-  const provesNoEffect = byChat && !["UNAUTHENTICATED", "RATE_LIMITED", "NO_SPACE"].includes(err.reason);
+  const provesNoEffect = byChat && !reasonsBeforeLog.includes(err.reason);
   if (!maybeDone || provesNoEffect) return err;
 
   const hasEnded = byChat && err.reason === "UNAUTHENTICATED";
