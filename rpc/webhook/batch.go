@@ -5,6 +5,8 @@ import (
 	"context"
 	"slices"
 	"time"
+
+	"example.com/chat"
 )
 
 // maxPendingTime limits the work that a failure undoes.
@@ -35,6 +37,11 @@ func floodOf(e *element) flood { return flood{e.User, e.err.Error()} }
 func (s *sender) sendAll(ctx context.Context, queue []*element) (err error) {
 	b := &batch{sender: s, floods: map[flood]bool{}}
 	for len(queue) > 0 && err == nil {
+		if s.progress[queue[0].Cursor].isDone { // the rest of a poison event
+			queue = queue[1:]
+			continue
+		}
+
 		queue = slices.Replace(queue, 0, 1, queue[0].split(s.users.Limit())...)
 		n := s.countFitting(queue)
 		err = b.send(ctx, queue, n)
@@ -125,6 +132,7 @@ func (b *batch) keepsFailing(ctx context.Context, e *element, n int) bool {
 		if !b.mayBePoison(e, e.err) {
 			return false
 		}
+		chat.ReportProgress(ctx) // towards the decision to skip the element
 	}
 	return true
 }

@@ -91,6 +91,13 @@ const (
 	// call if another node delivers them.
 	maxProgress = 4096
 
+	// maxSkippedParts is how many parts of a split element must be poison in a row
+	// before their whole event is. Thousands of parts would block the sink for hours.
+	maxSkippedParts = 3
+
+	// minTimeout is the time below which a failure is no timeout.
+	minTimeout = time.Second
+
 	requestTimeout = 15 * time.Second
 	minSecretBytes = 24 // as Standard Webhooks demands
 )
@@ -126,7 +133,8 @@ type sender struct {
 
 // progress describes the delivery of one event.
 type progress struct {
-	isDone bool
+	isDone       bool
+	skippedParts int // see maxSkippedParts
 
 	// notified has the users of the elements that are done. A call can fail in
 	// the middle of an event for many users.
@@ -247,7 +255,13 @@ func isPrivate(e chat.Event) bool {
 func (s *sender) markDone(elements ...*element) {
 	for _, e := range elements {
 		p := s.progress[e.Cursor]
-		p.isDone = e.isLast
+		if e.err == nil {
+			p.skippedParts = 0
+		} else if len(e.notify) < maxNotify {
+			p.skippedParts++
+		}
+
+		p.isDone = p.isDone || e.isLast || p.skippedParts == maxSkippedParts
 		if !p.isDone {
 			if p.notified == nil {
 				p.notified = map[string]bool{}
@@ -282,7 +296,18 @@ func (s *sender) post(ctx context.Context, elements ...*element) error {
 	req.Header.Set(standardwebhooks.HeaderWebhookSignature, strings.Join(signatures, " "))
 
 	res, err := s.client.Do(req)
-	s.recordResult(ctx, elements, time.Since(now), res, err)
+	wasTooMuch := s.adaptLimits(elements, time.Since(now), res, err)
+	switch err = checkResponse(ctx, req, res, err); {
+	case err == nil:
+		chat.ReportProgress(ctx)
+	case wasTooMuch && !errors.Is(err, errRetryLater):
+		err = fmt.Errorf("%w: %w", err, errRetryLater)
+	}
+	return err
+}
+
+// checkResponse closes a response, and returns the error for the result of a request.
+func checkResponse(ctx context.Context, req *http.Request, res *http.Response, err error) error {
 	if errors.Is(err, context.DeadlineExceeded) || (ctx.Err() != nil && err != nil) {
 		return fmt.Errorf("%s does not respond: %w", req.URL.Host, errRetryLater)
 	} else if err != nil {
@@ -302,8 +327,6 @@ func (s *sender) post(ctx context.Context, elements ...*element) error {
 		return nil
 	case code/100 == 3, code == http.StatusTooManyRequests, code/100 == 5 && res.Header.Get("Retry-After") != "":
 		return fmt.Errorf("%s responds with %s: %w", req.URL.Host, status, errRetryLater)
-	case isTimeout(code) && max(len(elements), countUsers(elements)) > 1: // a smaller request may succeed
-		return fmt.Errorf("%s responds with %s: %w", req.URL.Host, status, errRetryLater)
 	case code/100 != 4, code == http.StatusRequestTimeout, code == http.StatusTooEarly:
 		return fmt.Errorf("%s responds with %s", req.URL.Host, status)
 	default:
@@ -311,23 +334,31 @@ func (s *sender) post(ctx context.Context, elements ...*element) error {
 	}
 }
 
-// recordResult adapts the size of the next requests. It also tells the node if the
-// receiver has decided about a request, because a call can have thousands of them.
-func (s *sender) recordResult(ctx context.Context, sent []*element, took time.Duration, res *http.Response, err error) {
+// adaptLimits adapts the size of the next requests to the result of one. It reports
+// whether a smaller request may succeed where this one has failed.
+func (s *sender) adaptLimits(sent []*element, took time.Duration, res *http.Response, err error) (wasTooMuch bool) {
+	users := countUsers(sent)
 	switch {
-	case errors.Is(err, context.DeadlineExceeded), err == nil && isTimeout(res.StatusCode):
-		s.elements.RecordTimeout(len(sent))
-		s.users.RecordTimeout(countUsers(sent))
-	case err != nil:
-	case res.StatusCode/100 == 2:
+	case err == nil && res.StatusCode/100 == 2:
 		s.elements.RecordSuccess(len(sent), took)
-		s.users.RecordSuccess(countUsers(sent), took)
-		chat.ReportProgress(ctx)
-	case res.StatusCode/100 == 4:
-		chat.ReportProgress(ctx) // towards the poison event
+		s.users.RecordSuccess(users, took)
+	case isTimeout(took, res, err):
+		s.elements.RecordTimeout(len(sent), took)
+		s.users.RecordTimeout(users, took)
+		return len(sent) > 1 || users > 1
 	}
+	return false
 }
 
-func isTimeout(status int) bool {
-	return status == http.StatusRequestTimeout || status == http.StatusGatewayTimeout
+// isTimeout reports whether a request may have failed for lack of time. Servers and
+// proxies have timeouts of their own, and end them with any 5xx or with a reset.
+func isTimeout(took time.Duration, res *http.Response, err error) bool {
+	switch {
+	case took < minTimeout, errors.Is(err, context.Canceled):
+		return false
+	case err != nil:
+		return true
+	default:
+		return res.StatusCode/100 == 5 || res.StatusCode == http.StatusRequestTimeout
+	}
 }

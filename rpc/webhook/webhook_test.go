@@ -214,38 +214,62 @@ func TestWebhook_SlowReceiver(t *testing.T) {
 	})
 }
 
-// Poison precedes an announcement, which serves as the probe of a slow receiver. Its
-// gateway responds with 504 to more than ten users.
-func TestDeliver_SlowProbe(t *testing.T) {
+// A gateway gives up after five seconds, which is enough for ten users. A poison
+// announcement must be skipped soon, and the next one must reach all its users.
+func TestDeliver_SlowGateway(t *testing.T) {
 	var users []string
 	for i := range 200 {
 		users = append(users, fmt.Sprint("user", i))
 	}
-	p := newProxy(func(body string) int {
-		switch {
-		case strings.Contains(body, "poison"):
-			return http.StatusBadRequest
-		case strings.Count(body, `"user`) > 10:
-			return http.StatusGatewayTimeout
-		}
-		return 0
-	})
-
-	s := p.sender()
-	events := []chat.Event{newEvent("eve", "poison"), newEvent("ann", "news")}
-	events[1].Time = time.Now().Add(-time.Hour) // beyond the grace period
 	notify := func(chat.Event) ([]string, error) { return slices.Clone(users), nil }
-	for calls := 0; s.deliver(t.Context(), events, notify) != nil; calls++ {
-		assert.True(t, calls < 100, "the delivery makes no progress")
-	}
 
-	notified := map[string]bool{}
-	for _, m := range p.messages {
-		for _, user := range m.Notify {
-			notified[user] = true
-		}
+	for _, status := range []int{502, 504, reset} {
+		synctest.Test(t, func(t *testing.T) {
+			requests := 0
+			p := newProxy(func(body string) int {
+				requests++
+				work := time.Duration(strings.Count(body, `"user`)) * time.Second / 2
+				if work > 5*time.Second || strings.Contains(body, "poison") {
+					time.Sleep(5 * time.Second)
+					return status
+				}
+				time.Sleep(work)
+				return 0
+			})
+			events := []chat.Event{newEvent("eve", "poison"), newEvent("ann", "news")}
+			time.Sleep(gracePeriod)
+
+			for s := p.sender(); s.deliver(t.Context(), events, notify) != nil && requests < 200; {
+				time.Sleep(time.Second)
+			}
+			assert.True(t, requests < 200, "%d: too many requests", status)
+
+			notified := map[string]bool{}
+			for _, m := range p.messages {
+				for _, user := range m.Notify {
+					notified[user] = true
+				}
+			}
+			assert.Equal(t, len(users), len(notified), "%d", status)
+		})
 	}
-	assert.Equal(t, len(users), len(notified))
+}
+
+// New events do not shorten the backoff for a receiver that is down.
+func TestWebhook_Backoff(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var requests atomic.Int32
+		p := newProxy(func(string) int {
+			requests.Add(1)
+			return http.StatusTooManyRequests
+		})
+		ann := chattest.New(t, 1, withWebhook(p.options())).Client("ann")
+		for range 60 {
+			must.Get(ann.Send(t.Context(), client.ToUser("ann"), client.Draft{Text: "hi"}))
+			time.Sleep(time.Second)
+		}
+		assert.True(t, requests.Load() < 15, "%d requests", requests.Load())
+	})
 }
 
 func TestDeliver_Batches(t *testing.T) {

@@ -2,6 +2,10 @@ package sink
 
 import "time"
 
+// forgetAfter is the number of successes after which a size that has timed out may
+// be tried again. The cause may have been an outage.
+const forgetAfter = 100
+
 // BatchSize keeps batches small enough for a receiver that has a fixed time for
 // each. Without it, a slow receiver would repeat the start of a batch forever.
 //
@@ -13,8 +17,11 @@ type BatchSize struct {
 	timeout time.Duration
 	limit   int
 
-	tooMany int           // the last size above 1 that has timed out, or 0
-	fastest time.Duration // of the batches since the last timeout
+	// These fields describe the last timeout, and the batches since.
+	tooMany   int           // the last size above 1 that has timed out, or 0
+	budget    time.Duration // less than timeout if a proxy gives up earlier
+	fastest   time.Duration
+	successes int
 }
 
 // NewBatchSize returns a BatchSize that begins with its largest size.
@@ -26,27 +33,28 @@ func NewBatchSize(largest int, timeout time.Duration) *BatchSize {
 func (b *BatchSize) Limit() int { return b.limit }
 
 // RecordTimeout notes that a batch with this many items has run out of time.
-func (b *BatchSize) RecordTimeout(items int) {
+func (b *BatchSize) RecordTimeout(items int, took time.Duration) {
 	b.limit = 1
+	b.budget = min(took, b.timeout)
 	b.fastest = b.timeout
+	b.successes = 0
 	if items > 1 {
 		b.tooMany = items
 	}
 }
 
-// RecordSuccess allows twice as many items if they would probably take less than
-// three quarters of the timeout.
+// RecordSuccess allows twice as many items if they would probably not time out.
 func (b *BatchSize) RecordSuccess(items int, took time.Duration) {
 	b.fastest = min(b.fastest, took)
-
-	// Some receivers need as long for one item as for many. So the time of the
-	// fastest batch counts only once, unless the double has timed out before.
-	expected := 2 * took
-	if b.tooMany == 0 || 2*items < b.tooMany {
-		expected -= b.fastest
+	b.successes++
+	if b.successes == forgetAfter {
+		b.tooMany = 0
+		b.budget = b.timeout
 	}
 
-	if expected < b.timeout*3/4 {
+	// Some receivers need about as long for many items as for one.
+	isConstant := took <= b.fastest*5/4 && (b.tooMany == 0 || 2*items < b.tooMany)
+	if 2*took < b.budget*3/4 || isConstant {
 		b.limit = min(max(b.limit, 2*items), b.largest)
 	}
 }

@@ -17,19 +17,19 @@ func TestBatchSize(t *testing.T) {
 		"fast":             {0, time.Millisecond, 256, 0},
 		"slow":             {0, 500 * time.Millisecond, 64, 0},
 		"slower":           {0, 20 * time.Second, 2, 0},
-		"too slow for two": {0, 40 * time.Second, 1, 1},
-		"slow to begin":    {40 * time.Second, time.Millisecond, 128, 0},
+		"too slow for two": {0, 40 * time.Second, 1, 2},
+		"slow to begin":    {50 * time.Second, time.Millisecond, 256, 0},
 	} {
 		size := NewBatchSize(256, time.Minute)
-		size.RecordTimeout(256)
+		size.RecordTimeout(256, time.Minute)
 
 		timeouts := 0
-		for range 100 {
+		for range 150 {
 			items := size.Limit()
 			if took := tt.perBatch + time.Duration(items)*tt.perItem; took < time.Minute {
 				size.RecordSuccess(items, took)
 			} else {
-				size.RecordTimeout(items)
+				size.RecordTimeout(items, time.Minute)
 				timeouts++
 			}
 		}

@@ -21,6 +21,10 @@ const (
 	// deliverTimeout is how long that call may make no progress.
 	deliverTimeout = time.Minute
 
+	// recoveredAfter is how long a call must make progress to end the finding about
+	// an earlier failure. The call itself may take hours.
+	recoveredAfter = 5 * time.Minute
+
 	// The backoff after a failure doubles from minPause to maxPause.
 	minPause, maxPause = 100 * time.Millisecond, time.Minute
 
@@ -221,11 +225,12 @@ func (w *worker) deliverBatch(events []state.SinkEvent) error {
 		w.size.RecordSuccess(len(events), time.Since(p.start))
 		return nil
 	case errors.Is(err, errNoProgress):
-		w.size.RecordTimeout(len(events))
+		w.size.RecordTimeout(len(events), deliverTimeout)
 	}
 
-	// Behind a rate limit, each call fails, but gets further than the last one.
-	if steps := p.steps.Load(); steps > w.mostSteps {
+	// Behind a rate limit, each call fails, but gets further than the last one. Only
+	// calls with one event are comparable, because the others grow with the backlog.
+	if steps := p.steps.Load(); len(events) == 1 && steps > w.mostSteps {
 		w.mostSteps = steps
 		w.pause = minPause
 	}
@@ -283,6 +288,8 @@ func (w *worker) callDeliver(p *progress, events []state.SinkEvent) error {
 			cancel(errNoProgress)
 		case isDraining && time.Since(p.start) >= deliverTimeout:
 			cancel(nil) // progress must not delay a shutdown
+		case time.Since(p.start) >= recoveredAfter:
+			w.failure.Store(nil)
 		}
 	}
 }
