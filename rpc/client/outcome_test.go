@@ -86,3 +86,24 @@ func TestOutcome_CauseOfContext(t *testing.T) {
 		assert.IsError(t, n.ann.DeleteRoom(ctx, n.room), client.ErrUnknownOutcome)
 	})
 }
+
+// The context of a writer ends while the response to its first call is missing.
+// The message exists, but the writer has no receipt.
+func TestOutcome_WriterCanceled(t *testing.T) {
+	runWithNode(t, func(t *testing.T, n *realNode) {
+		ctx, cancel := context.WithCancel(client.WithUserLimits(t.Context()))
+		defer cancel()
+		n.setFault(func(_ context.Context, _ string, handle func() error) error {
+			_ = handle()
+			cancel()
+			return errLost
+		})
+
+		writer := n.ann.Stream(ctx, client.ToRoom(n.room), client.Draft{})
+		assert.IsError(t, errorOf(writer.Write([]byte("hello"))), context.Canceled)
+
+		err := writer.Close()
+		assert.IsError(t, err, context.Canceled)
+		assert.IsError(t, err, client.ErrUnknownOutcome)
+	})
+}

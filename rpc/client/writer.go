@@ -250,7 +250,9 @@ func (w *MessageWriter) recordResult(err error, isLast bool) bool {
 		w.isDone = true
 		w.isRunning = false
 		w.unsent = ""
-		w.err = cmp.Or(w.err, err)
+		if w.err == nil || errors.Is(err, chaterr.ErrUnknownOutcome) {
+			w.err = err // the error of ctx alone would mean "not done"
+		}
 		w.closeErr = cmp.Or(w.closeErr, err)
 		w.unwatch()
 		w.cancelCalls(nil)
