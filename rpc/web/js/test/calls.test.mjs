@@ -2,10 +2,12 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { create, toBinary } from "@bufbuild/protobuf";
 import { Client } from "../client/api/client.ts";
+import { Mirror } from "../client/store/mirror.ts";
 import { ErrorInfoSchema } from "../gen/google/rpc/error_details_pb.ts";
 import { LoginResponseSchema } from "../gen/raftchat/v1/account_pb.ts";
 import { SubscribeResponseSchema } from "../gen/raftchat/v1/event_pb.ts";
 import { SearchMessagesResponseSchema } from "../gen/raftchat/v1/message_pb.ts";
+import { ListRoomsResponseSchema } from "../gen/raftchat/v1/room_pb.ts";
 
 const encode = (schema, init) => toBinary(schema, create(schema, init));
 const respond = (body) => new Response(body, { headers: { "Content-Type": "application/proto" } });
@@ -70,6 +72,24 @@ test("a writer and a search do not continue as the next user", async () => {
   await client.login("bob", "password");
   await assert.rejects(writer.close(), { reason: "UNAUTHENTICATED" });
   await assert.rejects(results.next(), { reason: "UNAUTHENTICATED" });
+});
+
+test("a mirror does not send its waiting messages as the next user", async (t) => {
+  const Send = t.mock.fn(() => login.then(() => respond("")));
+  const ListRooms = () => respond(encode(ListRoomsResponseSchema, { rooms: [{ id: "1" }], cursor: "c.6.0" }));
+  const client = newClient({ Send, ListRooms });
+  const mirror = new Mirror(client, { user: "ann" });
+  t.after(() => mirror.close());
+  await new Promise((resolve) => mirror.subscribe(() => mirror.get("1") && resolve()));
+
+  const login = client.login("bob", "password");
+  mirror.send("1", { text: "on its way" });
+  mirror.send("1", { text: "waiting" });
+  await login;
+  await new Promise((resolve) => setTimeout(resolve, 100));
+
+  assert.equal(Send.mock.callCount(), 1);
+  assert.deepEqual([mirror.state, mirror.error.reason], ["ended", "UNAUTHENTICATED"]);
 });
 
 test("a late logout keeps the next login", async () => {

@@ -167,7 +167,7 @@ export interface Subscription extends AsyncGenerator<Event, void, undefined> {
  * its AbortSignal.
  *
  * A call never acts as a user who has logged in after its start. A writer, a
- * search or an export then fails with UNAUTHENTICATED.
+ * search, an export or a mirror then ends with UNAUTHENTICATED.
  */
 export class Client {
   /** The methods for accounts and sessions. */

@@ -6,7 +6,7 @@ import { TargetSchema, type Message } from "../../gen/raftchat/v1/message_pb.ts"
 import { NotificationSettingsSchema, type NotificationSettings } from "../../gen/raftchat/v1/room_pb.ts";
 import { anySignal } from "../base/abort.ts";
 import { clusterOf } from "../base/cursor.ts";
-import { reason } from "../base/errors.ts";
+import { ChatError, reason } from "../base/errors.ts";
 import { sleep } from "../base/sleep.ts";
 import { CheckpointTracker, hasMoved, hasSurvived, type Checkpoint } from "../transport/checkpoint.ts";
 import type { FailoverTransport } from "../transport/transport.ts";
@@ -206,13 +206,21 @@ export class Mirror {
     });
 
     // No event tells an invited user that the room is deleted.
-    const { onMissingRoom, trackers } = this.#transport;
+    const { onMissingRoom, session, trackers } = this.#transport;
     const check = (roomId: string) => {
       if (this.get(roomId)) this.#rooms.reload(roomId);
     };
     onMissingRoom.add(check);
+
+    // The unsent messages and the read markers must not go out as another user.
+    const checkLogin = (account: string) => {
+      if (account !== this.user) this.#end(new ChatError("UNAUTHENTICATED", "this client has logged out"));
+    };
+    session.onLogin.add(checkLogin);
+
     signal.addEventListener("abort", () => {
       onMissingRoom.delete(check);
+      session.onLogin.delete(checkLogin);
       trackers.delete(this.#tracker!);
     });
 

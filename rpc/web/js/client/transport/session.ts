@@ -31,6 +31,9 @@ export class Session {
   /** The ID of the cluster, or "" until a frame has told it. */
   cluster = "";
 
+  /** These functions get the account of a new login, before any call uses it. */
+  readonly onLogin = new Set<(account: string) => void>();
+
   #token = "";
   #login = new AbortController();
 
@@ -65,7 +68,11 @@ export class Session {
   /** start continues with the token of a login. */
   start(token: string, account: string) {
     // After a login to the same account, the transport has set the token.
-    if (token !== this.token) this.#login = new AbortController();
+    if (token !== this.token) {
+      for (const f of [...this.onLogin]) f(account);
+      this.#login = new AbortController();
+    }
+
     this.token = token;
     this.account = account;
   }
