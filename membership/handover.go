@@ -57,13 +57,18 @@ func (m *Membership) MayHandOver() bool {
 // mustAskLeader applies findMayStop to what each node knows. It expects the most
 // of the other servers: all work, and each non-voter can take a vote.
 func mustAskLeader(servers []nodeinfo.Server, self nodeinfo.Info, removals []nodeinfo.Removal, maxVoters int) bool {
+	// The leader must learn that a non-voter stops. It would otherwise promote that
+	// server, or let a voter wait for it.
+	if own, _ := findByServerID(servers, self.ServerID); !own.Voter {
+		return true
+	}
+
 	var states []serverState
 	for _, s := range servers {
 		state := serverState{Server: s, Answers: true}
 		if s.ServerID == self.ServerID {
-			state.Voter = true // its promotion may be under way
 			state.Draining = true
-			state.ReadReplica = s.Voter && self.ReadReplica
+			state.ReadReplica = self.ReadReplica
 			state.Leaving = isMarked(removals, s)
 		}
 		states = append(states, state)
@@ -200,7 +205,7 @@ func hasChangeLeft(servers []serverState, maxVoters int) bool {
 		return ok
 	}
 
-	patience := findPatience(servers)
+	patience := findPatience(servers, maxVoters)
 	responds := func(s serverState) bool { return s.Answers }
 	mayRespond := func(s serverState) bool { return s.Answers || (s.Silence <= patience && !s.Draining) }
 	if hasStepIf(responds) || hasStepIf(mayRespond) {
@@ -217,7 +222,7 @@ func hasChangeLeft(servers []serverState, maxVoters int) bool {
 // successor. That is usually 0, which allows for the call or two that a server
 // misses while it is busy with its copy. But if the draining voters would end the
 // quorum, they wait for each server that was not dead when they began to drain.
-func findPatience(servers []serverState) (patience time.Duration) {
+func findPatience(servers []serverState, maxVoters int) (patience time.Duration) {
 	after := slices.Clone(servers)
 	for i, s := range servers {
 		if s.Voter && s.Draining && s.Answers {
@@ -226,7 +231,9 @@ func findPatience(servers []serverState) (patience time.Duration) {
 		}
 	}
 
-	if toleratedFailures(after) >= 0 {
+	successors := countServers(servers, func(s serverState) bool { return s.mayVote() && !s.Draining })
+	couldBeQuorum := successors >= min(minVoters-1, maxVoters)
+	if toleratedFailures(after) >= 0 || !couldBeQuorum {
 		return 0
 	}
 	return patience

@@ -263,6 +263,19 @@ func TestHandover_OnlyVoter(t *testing.T) {
 	})
 }
 
+// TestHandover_SuccessorStopsFirst stops a third node before it votes, and then a
+// voter, which must not wait for that node.
+func TestHandover_SuccessorStopsFirst(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := chattest.New(t, 2)
+		third := c.Add(nil)
+		c.WaitStable()
+
+		stopAfterDrain(t, third, 2*time.Second)
+		stopAfterDrain(t, c.Leader(), 4*time.Second)
+	})
+}
+
 // TestHandover_ServersStopFirst stops all voters together, and first the HTTP
 // servers that carry their tunnels. The three other nodes must get the votes, and
 // each voter must say why it drains.
