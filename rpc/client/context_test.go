@@ -178,8 +178,8 @@ func TestContext_BufferedResults(t *testing.T) {
 
 		assert.IsError(t, errorOf(download.Read(make([]byte, 1))), context.Canceled)
 
-		for e := range events.All(ctx) {
-			t.Errorf("got the event %v", e.Kind)
+		for e, err := range events.All(ctx) {
+			t.Errorf("got the event %v, and the error %v", e.Kind, err)
 		}
 		assert.Equal(t, 1, must.Get(events.Next(t.Context())).Message.Seq)
 	})
