@@ -57,10 +57,10 @@ func (m *Membership) MayHandOver() bool {
 // mustAskLeader applies findMayStop to what each node knows. It expects the most
 // of the other servers: all work, and each non-voter can take a vote.
 func mustAskLeader(servers []nodeinfo.Server, self nodeinfo.Info, removals []nodeinfo.Removal, maxVoters int) bool {
-	// The leader must learn that a non-voter stops. It would otherwise promote that
-	// server, or let a voter wait for it.
+	// The leader must learn that a non-voter stops, if a voter would otherwise wait
+	// for it; see findPatience.
 	if own, _ := findByServerID(servers, self.ServerID); !own.Voter {
-		return true
+		return couldBeQuorum(len(servers)-1, maxVoters)
 	}
 
 	var states []serverState
@@ -232,9 +232,12 @@ func findPatience(servers []serverState, maxVoters int) (patience time.Duration)
 	}
 
 	successors := countServers(servers, func(s serverState) bool { return s.mayVote() && !s.Draining })
-	couldBeQuorum := successors >= min(minVoters-1, maxVoters)
-	if toleratedFailures(after) >= 0 || !couldBeQuorum {
+	if toleratedFailures(after) >= 0 || !couldBeQuorum(successors, maxVoters) {
 		return 0
 	}
 	return patience
 }
+
+// couldBeQuorum reports whether this many servers could continue without the
+// voters that drain; see markAway.
+func couldBeQuorum(successors, maxVoters int) bool { return successors >= min(minVoters-1, maxVoters) }

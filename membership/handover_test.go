@@ -89,6 +89,7 @@ func TestFindMayStop(t *testing.T) {
 		"A! B":              {false, true},
 		"A! B C":            {false, true},
 		"A! B! C!":          {false, true},
+		"a! B":              {false, true},
 		"a! B C":            {true, true},
 		"A! bf":             {true, true},
 		"a! B C D":          {true, true},
