@@ -38,8 +38,7 @@ func FindApplicationUser(dir string) (id string, err error) {
 
 	var newest state.Account // among the persons without a password
 	hasPasswords := false
-	all := func(string, string) bool { return true }
-	_, err = v.Accounts("", math.MaxInt, all, func(a state.Account) bool {
+	_, err = v.Accounts("", math.MaxInt, nil, func(a state.Account) bool {
 		switch {
 		case a.Kind != state.Person:
 		case a.HasPassword():

@@ -202,7 +202,7 @@ func TestAccess_Lists(t *testing.T) {
 	}, s.deleteRoom)
 
 	managed := func(account uint64) accessProbe {
-		return listsRoom(func(v *View, f func(Room) bool) { _, _ = v.ManagedRooms(account, 0, 10, f) })
+		return listsRoom(func(v *View, f func(Room) bool) { _, _ = v.ManagedRooms(account, 0, 10, nil, f) })
 	}
 	direct := does(s.carol, &OpenDirectRoom{Name: "bob"})
 	s.denies("operators list no deleted room", managed(0), s.deleteRoom)

@@ -329,19 +329,10 @@ func (v *View) IsBot(account uint64) bool { return v.account(account).GetKind() 
 
 // Accounts calls f for each account that matches and whose name comes after
 // afterName, sorted by name, until f returns false. It examines at most limit
-// names. next is the afterName for the following call, and empty at the end.
-func (v *View) Accounts(
-	afterName string, limit int, match func(name, displayName string) bool, f func(Account) bool,
-) (next string, err error) {
-	return v.scanNames(keyName, afterName, limit, func(name string, id uint64) bool {
-		profile := v.profile(id)
-		if !match(name, profile.DisplayName) {
-			return true
-		}
-		a := v.account(id)
-		if a == nil || !match(name, shownProfile(a, profile).DisplayName) {
-			return true
-		}
-		return f(newAccount(id, a, profile))
+// matches. next is the afterName for the following call, and empty at the end.
+func (v *View) Accounts(afterName string, limit int, q *NameQuery, f func(Account) bool) (next string, err error) {
+	return v.searchAccounts(q).scanNames(keyName, afterName, limit, func(id uint64) bool {
+		a, exists, _ := v.Account(id) // v.err has the error
+		return !exists || f(a)
 	})
 }

@@ -6,8 +6,8 @@ import (
 	"slices"
 )
 
-// maxMergedMembers limits the entries of member lists that one call of
-// [View.AccountsInRooms] reads.
+// maxMergedMembers limits the matches that one call of [View.AccountsInRooms]
+// takes from member lists.
 const maxMergedMembers = 10 * MaxActiveRooms
 
 // RoomsForUserSearch returns the rooms in which the viewer searches for users:
@@ -39,12 +39,14 @@ func (w *Viewer) RoomsForUserSearch() ([]uint64, error) {
 	return rooms, v.err
 }
 
-// AccountsInRooms calls f once for each member of some rooms whose account ID
-// is greater than above, sorted by ID, until f returns false. It examines at
-// most limit accounts. next is the value of above for the following call, and 0
-// at the end.
-func (v *View) AccountsInRooms(rooms []uint64, above uint64, limit int, f func(Account) bool) (next uint64, err error) {
-	ids, next := v.mergeMembers(rooms, above, limit)
+// AccountsInRooms calls f once for each member of some rooms who matches and
+// whose account ID is greater than above, sorted by ID, until f returns false. It
+// examines at most limit matches. next is the value of above for the following
+// call, and 0 at the end.
+func (v *View) AccountsInRooms(
+	rooms []uint64, above uint64, limit int, q *NameQuery, f func(Account) bool,
+) (next uint64, err error) {
+	ids, next := v.searchAccounts(q).mergeMembers(rooms, above, limit)
 	for i, id := range ids {
 		a, exists, err := v.Account(id)
 		if err != nil {
@@ -60,17 +62,17 @@ func (v *View) AccountsInRooms(rooms []uint64, above uint64, limit int, f func(A
 	return next, v.err
 }
 
-// mergeMembers returns the sorted IDs of all members of some rooms from after
-// above up to last. last is 0 if no members follow.
+// mergeMembers returns the sorted IDs of the matching members of some rooms from
+// after above up to last. last is 0 if no members follow.
 //
 // A thousand rooms can have the same members, so each room gets only a share of
 // maxMergedMembers. Small rooms should come first, because they leave the rest
 // of their shares to the later rooms.
-func (v *View) mergeMembers(rooms []uint64, above uint64, maxPerRoom int) (ids []uint64, last uint64) {
+func (s *nameSearch) mergeMembers(rooms []uint64, above uint64, maxPerRoom int) (ids []uint64, last uint64) {
 	for i, room := range rooms {
 		share := (maxMergedMembers - len(ids)) / (len(rooms) - i)
 		limit := min(max(share, 1), maxPerRoom)
-		end, _ := v.scanIDs(rosterPrefix(room), above, limit, func(id uint64, _ []byte) bool { // v.err has the error
+		end, _ := s.scanIDs(rosterPrefix(room), above, limit, func(id uint64) bool { // the view keeps the error
 			ids = append(ids, id)
 			return true
 		})

@@ -43,7 +43,7 @@ func TestAccountsInRooms(t *testing.T) {
 		var got []string
 		for next, more := uint64(0), true; more; more = next != 0 {
 			before := len(got)
-			next = must.Get(v.AccountsInRooms(own, next, limit, func(a Account) bool {
+			next = must.Get(v.AccountsInRooms(own, next, limit, nil, func(a Account) bool {
 				got = append(got, a.Name)
 				return len(got)%5 != 0
 			}))

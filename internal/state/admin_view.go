@@ -8,19 +8,19 @@ import (
 
 // The lists in this file are for operators.
 
-// ManagedRooms calls f for each room whose ID is greater than above, until f
-// returns false. A direct room has its users in OtherMembers. The rooms have no
-// LastMessage. ManagedRooms examines at most limit rooms. next is the value of
-// above for the following call, and 0 at the end.
+// ManagedRooms calls f for each room that matches and whose ID is greater than
+// above, until f returns false. A direct room has its users in OtherMembers. The
+// rooms have no LastMessage. ManagedRooms examines at most limit matches. next is
+// the value of above for the following call, and 0 at the end.
 //
 // If account is not 0, it calls f only for the rooms in which this account has a
 // role, and for those in which its erasure may remove something.
-func (v *View) ManagedRooms(account, above uint64, limit int, f func(Room) bool) (next uint64, err error) {
+func (v *View) ManagedRooms(account, above uint64, limit int, q *NameQuery, f func(Room) bool) (next uint64, err error) {
 	if account != 0 {
-		return v.managedRoomsOf(account, above, limit, f)
+		return v.managedRoomsOf(account, above, limit, q, f)
 	}
 
-	return v.scanIDs(kindPrefix(keyRoom), above, limit, func(id uint64, _ []byte) bool {
+	return v.searchRooms(q).scanIDs(kindPrefix(keyRoom), above, limit, func(id uint64) bool {
 		rec := v.room(id)
 		if !isManaged(rec) {
 			return true
@@ -36,11 +36,11 @@ func (v *View) ManagedRooms(account, above uint64, limit int, f func(Room) bool)
 
 // managedRoomsOf merges the two lists in which an erasure finds rooms; see
 // [View.FormerRooms].
-func (v *View) managedRoomsOf(account, above uint64, limit int, f func(Room) bool) (next uint64, err error) {
+func (v *View) managedRoomsOf(account, above uint64, limit int, q *NameQuery, f func(Room) bool) (next uint64, err error) {
 	var ids []uint64
 	more := false
 	for _, prefix := range [][]byte{memberPrefix(account), requestedPrefix(account)} {
-		last, _ := v.scanIDs(prefix, above, limit, func(id uint64, _ []byte) bool { // v.err has the error
+		last, _ := v.searchRooms(q).scanIDs(prefix, above, limit, func(id uint64) bool { // v.err has the error
 			ids = append(ids, id)
 			return true
 		})

@@ -264,6 +264,7 @@ func (b *Batch) writeChange(c change) error {
 	if c.key[0] == keyMessage {
 		b.touchBlocks(c)
 	}
+	b.dropChangedNames(c)
 
 	switch {
 	case !isCached(c.key):

@@ -207,7 +207,7 @@ func TestAdminDeleteRoom_Direct(t *testing.T) {
 	old := h.mustApply(Actor{}, history).Room
 
 	var users []string
-	_, err := h.newView().ManagedRooms(0, 0, 10, func(r Room) bool {
+	_, err := h.newView().ManagedRooms(0, 0, 10, nil, func(r Room) bool {
 		users = r.OtherMembers
 		return true
 	})

@@ -89,6 +89,15 @@ func (s *seqIterator) skipDown(seq uint64) {
 	}
 }
 
+// skipUp is skipDown for an ascending iterator.
+func (s *seqIterator) skipUp(seq uint64) {
+	s.move(s.iter.Next)
+	if s.value != nil && s.seq < seq {
+		bound := withLastNumber(s.iter.Key(), seq)
+		s.move(func() bool { return s.iter.SeekGE(bound) })
+	}
+}
+
 // close also accepts nil.
 func (s *seqIterator) close() {
 	if s == nil || s.iter == nil {

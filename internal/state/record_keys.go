@@ -470,6 +470,7 @@ func keyAfter(k []byte) []byte { return append(k, 0) }
 // Functions for code that scans keys of several kinds, such as scanIDs,
 // scanNames and seqIterator.
 
+func idKey(letter byte, id uint64) []byte     { return key(letter, id) }
 func nameKey(letter byte, name string) []byte { return append([]byte{letter}, name...) }
 
 func appendNumbers(prefix []byte, numbers ...uint64) []byte {

@@ -545,16 +545,13 @@ func (v *View) Rooms(account uint64, ids []uint64, limit int, f func(Room) bool)
 
 // PublicRooms calls f for each public room that matches and whose name comes
 // after afterName, sorted by name, until f returns false. It examines at most
-// limit names. next is the afterName for the following call, and empty at the
+// limit matches. next is the afterName for the following call, and empty at the
 // end.
 func (v *View) PublicRooms(
-	account uint64, afterName string, limit int, match func(name, displayName string) bool, f func(Room) bool,
+	account uint64, afterName string, limit int, q *NameQuery, f func(Room) bool,
 ) (next string, err error) {
 	f = v.limitCounts(f)
-	return v.scanNames(keyPublic, afterName, limit, func(name string, id uint64) bool {
-		if !match(name, v.details(id).DisplayName) {
-			return true
-		}
+	return v.searchRooms(q).scanNames(keyPublic, afterName, limit, func(id uint64) bool {
 		rec := v.room(id)
 		return rec == nil || f(v.roomView(id, rec, account, v.member(account, id)))
 	})

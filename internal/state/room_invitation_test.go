@@ -173,7 +173,7 @@ func (r *team) checkNotInvited(user Actor) {
 	}
 	// v.err has the errors.
 	_, _ = v.Rooms(user.Account, roomOrder(v, user.Account), 10, addRoom)
-	_, _ = v.ManagedRooms(user.Account, 0, 10, addRoom)
+	_, _ = v.ManagedRooms(user.Account, 0, 10, nil, addRoom)
 	_, _ = v.Members(r.room, user.Account-1, RoleInvited, 10, func(m Member) bool {
 		shown = append(shown, m)
 		return true

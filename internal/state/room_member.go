@@ -344,6 +344,14 @@ func (v *View) Members(room, above uint64, role Role, limit int, f func(Member) 
 // Members is [View.Members] without the accounts that the room hides from the
 // viewer. It does not check whether the viewer may list the room at all.
 func (w *Viewer) Members(room, above uint64, role Role, limit int, f func(Member) bool) (next uint64, err error) {
+	return w.SearchMembers(room, above, role, limit, nil, f)
+}
+
+// SearchMembers is [Viewer.Members] for the members who match. limit counts only
+// these.
+func (w *Viewer) SearchMembers(
+	room, above uint64, role Role, limit int, q *NameQuery, f func(Member) bool,
+) (next uint64, err error) {
 	v := w.view
 	rec := v.room(room)
 	if rec == nil {
@@ -360,7 +368,7 @@ func (w *Viewer) Members(room, above uint64, role Role, limit int, f func(Member
 		prefix = rolePrefix(room, stored)
 	}
 
-	return v.scanIDs(prefix, above, limit, func(account uint64, _ []byte) bool {
+	return v.searchAccounts(q).scanIDs(prefix, above, limit, func(account uint64) bool {
 		m := v.member(account, room)
 		if m == nil || (role != 0 && roleOf(rec, account, m) != role) || !w.sight.shows(rec, own, m) {
 			return true

@@ -42,6 +42,7 @@ type State struct {
 	batchPending     bool              // the last batch is open, or was closed without a commit
 
 	shared *sharedReads // for views
+	names  *nameCaches  // the same
 	words  wordIndex
 
 	importFilter  importFilter
@@ -88,6 +89,7 @@ func Open(db *pebble.DB, maxLevel uint32) (_ *State, err error) {
 		cache:            newCache(cacheGenerationBytes),
 		recentOperations: recent,
 		shared:           newSharedReads(),
+		names:            newNameCaches(),
 		importFilter:     importFilter{size: importFilterWords},
 	}
 	return s, s.readBackupWindow()

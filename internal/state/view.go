@@ -18,6 +18,7 @@ type View struct {
 	reader
 	meta     *fsmpb.Meta
 	snapshot *viewcache.Snapshot[fsmpb.Meta]
+	names    *nameCaches
 	release  func()
 
 	blocksOwner    uint64 // see cachedBlocks
@@ -46,6 +47,7 @@ func (s *State) NewView(release func()) (_ *View, err error) {
 		reader:   reader{store: snapshot.Snapshot, shared: s.shared.records, applied: meta.Index, logTimeMS: meta.TimeMs},
 		meta:     meta,
 		snapshot: snapshot,
+		names:    s.names,
 		release:  release,
 	}, nil
 }

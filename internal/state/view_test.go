@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-func anyName(_, _ string) bool { return true }
+var anyName = nameContains("")
 
 // TestView_ListLimit: a list examines a limited number of records in one call,
 // even if few of them are results, and reads no further records for the others.
@@ -28,9 +28,7 @@ func TestView_ListLimit(t *testing.T) {
 		}
 	}
 
-	hasSeven := func(name, _ string) bool { return strings.Contains(name, "7") }
-	var number uint64 // the next page begins after number or name
-	var name string
+	var number uint64 // the next page begins after this number
 	var got []string
 	addRoom := func(r Room) bool {
 		got = append(got, r.Name)
@@ -44,20 +42,9 @@ func TestView_ListLimit(t *testing.T) {
 			number, err = v.ArchivedRooms(alice.Account, number, limit, addRoom)
 			return err
 		}, []string{"room22", "room7"}},
-		"public rooms": {func(v *View) (err error) {
-			name, err = v.PublicRooms(alice.Account, name, limit, hasSeven, addRoom)
-			return err
-		}, []string{"room17", "room27", "room7"}},
-		"accounts": {func(v *View) (err error) {
-			name, err = v.Accounts(name, limit, hasSeven, func(a Account) bool {
-				got = append(got, a.Name)
-				return true
-			})
-			return err
-		}, []string{"user17", "user27", "user7"}},
 		"members": {func(v *View) (err error) {
 			number, err = v.Members(lobby, number, 0, limit, func(x Member) bool {
-				if hasSeven(x.Name, "") {
+				if strings.Contains(x.Name, "7") {
 					got = append(got, x.Name)
 				}
 				return len(x.Name) > 5 // a page may end early, too
@@ -66,9 +53,8 @@ func TestView_ListLimit(t *testing.T) {
 		}, []string{"user7", "user17", "user27"}},
 	} {
 		number = 0
-		name = ""
 		got = nil
-		for pages := 1; pages == 1 || number != 0 || name != ""; pages++ {
+		for pages := 1; pages == 1 || number != 0; pages++ {
 			v := h.newView()
 			reads := 0
 			before := len(got)

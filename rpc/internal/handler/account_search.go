@@ -11,8 +11,9 @@ import (
 type accountSearch struct {
 	accountService
 	request *chatpb.ListAccountsRequest
-	matches func(name, displayName string) bool
-	page    matchPage[*chatpb.Account]
+	page    pageRequest
+	pattern namePattern
+	query   *state.NameQuery
 }
 
 func (s accountService) ListAccounts(
@@ -30,79 +31,77 @@ func (s accountService) ListAccounts(
 	search := accountSearch{
 		accountService: s,
 		request:        r,
-		matches:        s.userMatcher(pattern, r.Pattern),
-		page:           matchPage[*chatpb.Account]{size: p.size, visibility: s.newVisibility(ctx)},
-	}
-	next := ""
-	switch {
-	case s.hasDirectory(ctx):
-		next, err = search.addFromDirectory(ctx, p.after)
-	case s.options.Authenticator != nil:
-		next, err = search.addFromOwnRooms(ctx)
-	default:
-		_, err = search.addExactName(ctx, "")
-	}
-	if err != nil {
-		return nil, err
-	}
-
-	omitHidden := func(a []*chatpb.Account) []*chatpb.Account {
-		const method = chatpb.AccountService_ListAccounts_FullMethodName
-		return omitHiddenUsers(ctx, search.page.visibility, method, a, (*chatpb.Account).GetName)
+		page:           p,
+		pattern:        pattern,
+		query:          s.userQuery(pattern, s.unsearchable(ctx)),
 	}
 	resp := &chatpb.ListAccountsResponse{}
-	resp.Accounts, resp.NextPageToken, err = search.page.finish(next, omitHidden)
+	switch {
+	case s.hasDirectory(ctx):
+		resp.Accounts, resp.NextPageToken, err = search.findInDirectory(ctx)
+	case s.options.Authenticator != nil:
+		resp.Accounts, resp.NextPageToken, err = search.findInOwnRooms(ctx)
+	default:
+		resp.Accounts, err = search.findExactName(ctx)
+	}
 	return resp, err
 }
 
-// addFromDirectory adds the matches among all accounts, and returns the token
-// of the next page.
-func (s *accountSearch) addFromDirectory(ctx context.Context, afterName string) (string, error) {
-	next := ""
-	err := s.withQueuedView(ctx, func(v *state.View) (err error) {
+// findInDirectory returns the matches among all accounts, and the token of the
+// next page.
+func (s *accountSearch) findInDirectory(ctx context.Context) ([]*chatpb.Account, string, error) {
+	page := newAccountPage[string](ctx, s)
+	page.read = func(v *state.View, after string, limit int, add func(*chatpb.Account, string) bool) (string, error) {
 		viewer := s.viewerOf(ctx, v)
-		next, err = v.Accounts(afterName, maxExaminedRecords, s.matches, func(a state.Account) bool {
-			return !s.isSearchable(ctx, a) || s.page.add(s.markID(toAccount(viewer, a)), encodePageToken(a.Name))
+		return v.Accounts(after, limit, s.query, func(a state.Account) bool {
+			return add(s.markID(toAccount(viewer, a)), a.Name)
 		})
-		return err
-	})
-	return encodePageToken(next), err
-}
-
-// addFromOwnRooms adds the user with the exact name, and then the matches among
-// the members of the caller's rooms. It returns the token of the next page. It
-// reads no other accounts, so neither its work nor its tokens depend on them.
-func (s *accountSearch) addFromOwnRooms(ctx context.Context) (string, error) {
-	_, above, err := parseNumberedPage(s.request.PageSize, s.request.PageToken)
-	if err != nil {
-		return "", err
 	}
 
+	next, err := page.fill(ctx, s.page.after, roundDownName)
+	return page.results, encodePageToken(next), err
+}
+
+// findInOwnRooms returns the user with the exact name, then the matches among
+// the members of the caller's rooms, and the token of the next page.
+func (s *accountSearch) findInOwnRooms(ctx context.Context) ([]*chatpb.Account, string, error) {
+	_, above, err := parseNumberedPage(s.request.PageSize, s.request.PageToken)
+	if err != nil {
+		return nil, "", err
+	}
+
+	page := newAccountPage[uint64](ctx, s)
 	if s.request.PageToken == "" {
-		firstMember := encodePageToken("0")
-		if isFull, err := s.addExactName(ctx, firstMember); isFull || err != nil {
-			return firstMember, err
+		found, err := s.findExactName(ctx)
+		if err != nil {
+			return nil, "", err
+		}
+		if isFull := len(found) > 0 && !page.add(found[0], 0); isFull {
+			return found, encodePageToken("0"), nil
 		}
 	}
 
 	rooms, err := s.findListableRooms(ctx)
 	if err != nil {
-		return "", err
+		return nil, "", err
 	}
 
-	next := uint64(0)
 	exactName, _ := s.accountName("pattern", s.request.Pattern) // no account has an empty name
-	err = s.withQueuedView(ctx, func(v *state.View) (err error) {
+	page.read = func(v *state.View, above uint64, limit int, add func(*chatpb.Account, uint64) bool) (uint64, error) {
 		viewer := s.viewerOf(ctx, v)
-		next, err = v.AccountsInRooms(rooms, above, maxExaminedRecords, func(a state.Account) bool {
-			if !s.isSearchable(ctx, a) || a.Name == exactName || !s.matches(a.Name, a.DisplayName) {
-				return true
-			}
-			return s.page.add(s.markID(toAccount(viewer, a)), encodeNumberToken(a.ID))
+		return v.AccountsInRooms(rooms, above, limit, s.query, func(a state.Account) bool {
+			return a.Name == exactName || add(s.markID(toAccount(viewer, a)), a.ID)
 		})
-		return err
-	})
-	return encodeNumberToken(next), err
+	}
+
+	next, err := page.fill(ctx, above, roundDownNumber)
+	return page.results, encodeNumberToken(next), err
+}
+
+func newAccountPage[P string | uint64](ctx context.Context, s *accountSearch) *matchPage[*chatpb.Account, P] {
+	page := &matchPage[*chatpb.Account, P]{service: s.Service, pattern: s.pattern, size: s.page.size}
+	hideUsers(ctx, page, chatpb.AccountService_ListAccounts_FullMethodName)
+	return page
 }
 
 // findListableRooms returns the rooms whose members the caller may list. The
@@ -123,12 +122,16 @@ func (s *accountSearch) findListableRooms(ctx context.Context) (rooms []uint64, 
 	return rooms, visibility.Err()
 }
 
-// addExactName adds the user whose name equals the pattern, if the caller sees
-// that user. token continues the list after that user.
-func (s *accountSearch) addExactName(ctx context.Context, token string) (isFull bool, err error) {
+// findExactName returns the user whose name equals the pattern, if the caller
+// sees that user.
+func (s *accountSearch) findExactName(ctx context.Context) ([]*chatpb.Account, error) {
 	found, err := s.findAccount(ctx, s.request.Pattern)
-	if err != nil || len(found) == 0 {
-		return false, err
+	if err != nil {
+		return nil, err
 	}
-	return !s.page.add(found[0], token), nil
+
+	const method = chatpb.AccountService_ListAccounts_FullMethodName
+	visibility := s.newVisibility(ctx)
+	found = omitHiddenUsers(ctx, visibility, method, found, (*chatpb.Account).GetName)
+	return found, visibility.Err()
 }

@@ -12,7 +12,9 @@ import (
 	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/internal/base/grpcerr"
 	"example.com/chat/internal/state"
+	"example.com/chat/internal/state/namecache"
 	"example.com/chat/rpc/adminpb"
+	"example.com/chat/rpc/chatpb"
 )
 
 // adminService implements raftchat.admin.v1.AdminService.
@@ -55,29 +57,70 @@ func (s adminService) listByID(
 	return encodeNumberToken(id), err
 }
 
+// The key "order:7" is also a part of thousands of other keys. So ListRooms lists
+// the matches of a pattern by rank, and a position has its rank above its ID.
+const (
+	rankUniqueName uint64 = iota * rankStep // the pattern is the key, or the name of a public room
+	rankWholeName                           // it is another name, or the display name
+	rankPartOfName
+
+	rankStep = 1 << 62
+)
+
 func (s adminService) ListRooms(ctx context.Context, r *adminpb.ListRoomsRequest) (*adminpb.ListRoomsResponse, error) {
+	p, after, err := parseNumberedPage(r.PageSize, r.PageToken)
+	if err != nil {
+		return nil, err
+	}
 	pattern, err := parseNamePattern(r.Pattern)
 	if err != nil {
 		return nil, err
 	}
 	name, _ := s.accountName("user", r.User) // no account has an empty name
 
-	resp := &adminpb.ListRoomsResponse{}
-	list := func(v *state.View, above uint64, size int) (uint64, error) {
+	page := &matchPage[*chatpb.Room, uint64]{service: s.Service, pattern: pattern, size: p.size}
+	page.read = func(v *state.View, after uint64, limit int, add func(*chatpb.Room, uint64) bool) (uint64, error) {
 		account, err := v.AccountID(name)
 		if r.User != "" && account == 0 {
 			return 0, cmp.Or(err, chaterr.ErrNoSuchUser)
 		}
-		return v.ManagedRooms(account, above, maxExaminedRecords, func(room state.Room) bool {
-			if pattern.Matches(room.Name, room.DisplayName) {
-				resp.Rooms = append(resp.Rooms, toRoom(room))
-			}
-			return len(resp.Rooms) < size
+
+		above := after % rankStep
+		rank := after - above
+		next, err := v.ManagedRooms(account, above, limit, queryForRank(pattern, rank), func(room state.Room) bool {
+			return add(toRoom(room), rank+room.ID)
 		})
+		switch {
+		case next != 0:
+			return rank + next, err
+		case rank >= rankPartOfName, pattern.matchesAll():
+			return 0, err
+		default:
+			return rank + rankStep, err
+		}
 	}
 
-	resp.NextPageToken, err = s.listByID(ctx, r.PageSize, r.PageToken, list)
-	return resp, err
+	next, err := page.fill(ctx, after, roundDownNumber)
+	return &adminpb.ListRoomsResponse{Rooms: page.results, NextPageToken: encodeNumberToken(next)}, err
+}
+
+// queryForRank returns the query for the rooms with a rank. Without a pattern,
+// all rooms have the first rank.
+func queryForRank(p namePattern, rank uint64) *state.NameQuery {
+	if p.matchesAll() {
+		return nil
+	}
+
+	return p.queryFunc(func(e namecache.Entry) bool {
+		switch {
+		case p.Equals(e.FoldedName) && e.Flags.Has(namecache.Keyed|namecache.Public):
+			return rank == rankUniqueName
+		case p.Equals(e.FoldedName), p.Equals(e.FoldedDisplayName):
+			return rank == rankWholeName
+		default:
+			return rank == rankPartOfName && p.matchesEntry(e)
+		}
+	})
 }
 
 func (s adminService) ListMembers(

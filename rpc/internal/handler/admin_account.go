@@ -29,16 +29,16 @@ func (s adminService) ListAccounts(
 		return nil, err
 	}
 
-	resp := &adminpb.ListAccountsResponse{}
-	return resp, s.withQueuedView(ctx, func(v *state.View) error {
-		next, err := v.Accounts(p.after, maxExaminedRecords, pattern.Matches, func(a state.Account) bool {
+	page := &matchPage[*adminpb.ManagedAccount, string]{service: s.Service, pattern: pattern, size: p.size}
+	page.read = func(v *state.View, after string, limit int, add func(*adminpb.ManagedAccount, string) bool) (string, error) {
+		return v.Accounts(after, limit, pattern.query(), func(a state.Account) bool {
 			account, _ := s.readManagedAccount(v, a) // Accounts returns the error
-			resp.Accounts = append(resp.Accounts, account)
-			return len(resp.Accounts) < p.size
+			return add(account, a.Name)
 		})
-		resp.NextPageToken = encodePageToken(next)
-		return err
-	})
+	}
+
+	next, err := page.fill(ctx, p.after, roundDownName)
+	return &adminpb.ListAccountsResponse{Accounts: page.results, NextPageToken: encodePageToken(next)}, err
 }
 
 func (s adminService) ListLargestAccounts(

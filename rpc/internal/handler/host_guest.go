@@ -9,6 +9,7 @@ import (
 
 	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/internal/state"
+	"example.com/chat/internal/state/namecache"
 	"example.com/chat/rpc/chatpb"
 )
 
@@ -84,10 +85,13 @@ func (s *Service) hidesGuests(ctx context.Context) bool {
 	return isUser && s.options.Authenticator != nil
 }
 
-// isSearchable reports whether the caller's search for users may find an account.
-func (s *Service) isSearchable(ctx context.Context, a state.Account) bool {
-	isHiddenGuest := a.Kind == state.Guest && s.hidesGuests(ctx)
-	return !a.Disabled && !isHiddenGuest
+// unsearchable returns the flags of the accounts that the caller's search for
+// users must not find.
+func (s *Service) unsearchable(ctx context.Context) namecache.Flags {
+	if s.hidesGuests(ctx) {
+		return namecache.Disabled | namecache.Guest
+	}
+	return namecache.Disabled
 }
 
 // seesInDirectory is seesUser for a caller with reachEverybody. A guest is not

@@ -86,18 +86,6 @@ func (s *Service) markID(a *chatpb.Account) *chatpb.Account {
 	return a
 }
 
-// userMatcher returns the function that selects users by a pattern, which was
-// parsed from raw. A few letters occur in many random IDs, so an ID matches
-// only as a whole.
-func (s *Service) userMatcher(pattern text.Pattern, raw string) func(name, displayName string) bool {
-	return func(name, displayName string) bool {
-		if s.isID(name) {
-			return name == raw || pattern.Matches("", displayName)
-		}
-		return pattern.Matches(name, displayName)
-	}
-}
-
 // shownName returns the name by which other users know a user. That is the
 // display name in place of an ID, and can then be empty.
 func (s *Service) shownName(v *state.View, name string) (string, error) {

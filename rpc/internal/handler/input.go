@@ -21,9 +21,9 @@ const (
 	defaultPageSize = 50
 	maxPageSize     = 500
 
-	// maxExaminedRecords is the largest number of records that a list or search
-	// examines in one call. Therefore a page may have few results, or none, and
-	// still have a token for the next page.
+	// maxExaminedRecords is the largest number of records that a list examines
+	// in one view. Therefore a page may have few results, or none, and still
+	// have a token for the next page. A matchPage continues in further views.
 	maxExaminedRecords = 500
 
 	// maxInputBytes limits names, patterns and page tokens before they are

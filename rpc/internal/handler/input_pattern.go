@@ -1,72 +1,55 @@
 package handler
 
 import (
-	"slices"
-
-	"google.golang.org/protobuf/proto"
-
+	"example.com/chat/internal/state"
+	"example.com/chat/internal/state/namecache"
 	"example.com/chat/rpc/internal/text"
 )
 
-// parseNamePattern parses the field pattern of a list of accounts, rooms or
-// members.
-func parseNamePattern(pattern string) (text.Pattern, error) {
+// namePattern is the field pattern of a list of accounts, rooms or members.
+type namePattern struct {
+	text.Pattern
+	raw string
+}
+
+func parseNamePattern(pattern string) (namePattern, error) {
 	if err := checkSize("pattern", pattern, maxInputBytes); err != nil {
-		return text.Pattern{}, err
+		return namePattern{}, err
 	}
-	return text.ParsePattern(pattern), nil
+	return namePattern{text.ParsePattern(pattern), pattern}, nil
 }
 
-// matchPage collects one page of the records that match a pattern.
-//
-// If records that the Authorizer hides could fill a page, the page token would
-// reveal that they match, and a caller could guess their display names letter
-// by letter. But the Authorizer cannot be asked while a view is open. So with
-// an Authorizer, the page first collects all matches among the examined
-// records, and finish then selects the results.
-type matchPage[T interface {
-	proto.Message
-	comparable
-}] struct {
-	size       int
-	visibility *visibility // nil if nothing is hidden
+func (p namePattern) matchesAll() bool { return p.LongestPart() == "" }
 
-	matches []T
-	tokens  []string // for the page after each match
-	bytes   int      // of the matches that count
+func (p namePattern) matchesEntry(e namecache.Entry) bool {
+	return p.Matches(e.FoldedName, e.FoldedDisplayName)
 }
 
-// add adds a match, and reports whether the page needs further matches. token
-// continues the list after this match.
-func (p *matchPage[T]) add(match T, token string) bool {
-	p.matches = append(p.matches, match)
-	p.tokens = append(p.tokens, token)
-	return p.visibility != nil || p.hasRoomAfter(match, len(p.matches))
-}
-
-func (p *matchPage[T]) hasRoomAfter(result T, results int) bool {
-	p.bytes += proto.Size(result)
-	return results < p.size && p.bytes < maxPageBytes
-}
-
-// finish returns the results and the token of the next page. next continues the
-// list after the examined records. omitHidden deletes the hidden matches from a
-// slice. No view may be open.
-func (p *matchPage[T]) finish(next string, omitHidden func([]T) []T) (results []T, token string, err error) {
-	if p.visibility == nil {
-		return p.matches, next, nil
+// query returns the query for all matches of the pattern.
+func (p namePattern) query() *state.NameQuery {
+	if p.matchesAll() {
+		return nil
 	}
+	return p.queryFunc(p.matchesEntry)
+}
 
-	// The first matches usually fill the page. If they are hidden, doubling the
-	// step keeps the number of questions to the application small.
-	for from, step := 0, p.size; from < len(p.matches); from, step = from+step, 2*step {
-		candidates := slices.Clone(p.matches[from:min(from+step, len(p.matches))])
-		for _, match := range omitHidden(candidates) {
-			results = append(results, match)
-			if !p.hasRoomAfter(match, len(results)) {
-				return results, p.tokens[slices.Index(p.matches, match)], p.visibility.Err()
-			}
+// queryFunc returns the query for some matches of the pattern.
+func (p namePattern) queryFunc(matches func(namecache.Entry) bool) *state.NameQuery {
+	return &state.NameQuery{Fold: text.FoldName, Part: p.LongestPart(), Matches: matches}
+}
+
+// userQuery returns the query with which users search for other users. It omits
+// the accounts with one of some flags. A few letters occur in many random IDs, so
+// an ID matches only as a whole.
+func (s *Service) userQuery(p namePattern, omitted namecache.Flags) *state.NameQuery {
+	return p.queryFunc(func(e namecache.Entry) bool {
+		switch {
+		case e.Flags.Has(omitted), !p.matchesEntry(e):
+			return false
+		case s.isID(e.Name):
+			return e.Name == p.raw || p.Matches("", e.FoldedDisplayName)
+		default:
+			return true
 		}
-	}
-	return results, next, p.visibility.Err()
+	})
 }

@@ -39,7 +39,7 @@ func (c *readCounter) Err() error {
 	return nil
 }
 
-// TestLists_Limit: a page of a list or search needs a limited number of reads,
+// TestLists_Limit: a page of a list needs a limited number of reads,
 // even if few of the records are results. The reads end when the context of the
 // call ends. All pages together have all results, and some pages are empty.
 func TestLists_Limit(t *testing.T) {
@@ -48,7 +48,6 @@ func TestLists_Limit(t *testing.T) {
 	alice := h.newUser("alice")
 	const count = 2*maxExaminedRecords + 100
 	for i := range count {
-		h.mustPropose(state.Actor{}, &state.RegisterAccount{Name: fmt.Sprintf("user%04d", i), PasswordHash: "none"})
 		room := h.mustPropose(alice.Actor, &state.CreateRoom{Name: fmt.Sprintf("room%04d", i)}).Room
 		if i != 3 && i != count-3 {
 			h.mustPropose(alice.Actor, &state.LeaveRoom{Room: room})
@@ -76,20 +75,6 @@ func TestLists_Limit(t *testing.T) {
 			}
 			return results, resp.GetNextPageToken(), err
 		}, []string{"room1097", "room0003"}},
-		"SearchRooms": {func(ctx context.Context, token string) (results []string, next string, err error) {
-			resp, err := roomService{Service: h.Service}.SearchRooms(ctx, &chatpb.SearchRoomsRequest{Pattern: "r*m1042", PageToken: token})
-			for _, r := range resp.GetRooms() {
-				results = append(results, r.Name)
-			}
-			return results, resp.GetNextPageToken(), err
-		}, []string{"room1042"}},
-		"ListAccounts": {func(ctx context.Context, token string) (results []string, next string, err error) {
-			resp, err := accountService{Service: h.Service}.ListAccounts(ctx, &chatpb.ListAccountsRequest{Pattern: "r1001", PageToken: token})
-			for _, a := range resp.GetAccounts() {
-				results = append(results, a.Name)
-			}
-			return results, resp.GetNextPageToken(), err
-		}, []string{"user1001"}},
 		"ListMessages": {func(ctx context.Context, token string) (results []string, next string, err error) {
 			resp, err := messageService{Service: h.Service}.ListMessages(ctx, &chatpb.ListMessagesRequest{
 				Target:    &chatpb.Target{To: &chatpb.Target_RoomId{RoomId: formatRoomID(self)}},

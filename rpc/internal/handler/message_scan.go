@@ -8,8 +8,8 @@ import (
 )
 
 // withScanView is like withQueuedView, but for calls that read thousands of
-// messages. These calls have a separate fair queue on half of the CPUs, so that
-// lists never wait behind them.
+// messages or names. These calls have a separate fair queue on half of the CPUs,
+// so that lists never wait behind them.
 func (s *Service) withScanView(ctx context.Context, read func(*state.View) error) error {
 	return s.scans.Do(ctx, queueKey(ctx), func() error { return s.withCancelableView(ctx, read) })
 }

@@ -13,6 +13,7 @@ import (
 	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/internal/base/grpcerr"
 	"example.com/chat/internal/state"
+	"example.com/chat/internal/state/namecache"
 	"example.com/chat/rpc/chatpb"
 )
 
@@ -296,42 +297,34 @@ func (s roomService) SearchRooms(
 		return nil, err
 	}
 
-	page := matchPage[*chatpb.Room]{size: p.size, visibility: s.newVisibility(ctx)}
-	next := ""
 	account := callerFromContext(ctx).Account
 	hasDirectory := s.hasDirectory(ctx)
-	err = s.withQueuedView(ctx, func(v *state.View) (err error) {
+	page := &matchPage[*chatpb.Room, string]{service: s.Service, pattern: pattern, size: p.size}
+	hideRooms(ctx, page)
+	page.read = func(v *state.View, after string, limit int, add func(*chatpb.Room, string) bool) (string, error) {
 		profiles := s.newProfileReader(v)
-		if !hasDirectory {
-			name, _ := canonicalName("pattern", r.Pattern) // no room has an empty name
-			id, err := v.RoomByName(name)
-			if err != nil || id == 0 {
-				return err
-			}
-			if isHidden, err := s.hidesPublicRoom(ctx, v, id); isHidden || err != nil {
-				return err
-			}
-
-			room, err := v.VisibleRoom(account, id)
-			page.add(profiles.toRoom(room), "")
-			return err
+		if hasDirectory {
+			return v.PublicRooms(account, after, limit, pattern.query(), func(room state.Room) bool {
+				return add(profiles.toRoom(room), room.Name)
+			})
 		}
 
-		next, err = v.PublicRooms(account, p.after, maxExaminedRecords, pattern.Matches, func(room state.Room) bool {
-			return page.add(profiles.toRoom(room), encodePageToken(room.Name))
-		})
-		return err
-	})
-	if err != nil {
-		return nil, err
+		name, _ := canonicalName("pattern", r.Pattern) // no room has an empty name
+		id, err := v.RoomByName(name)
+		if err != nil || id == 0 {
+			return "", err
+		}
+		if isHidden, err := s.hidesPublicRoom(ctx, v, id); isHidden || err != nil {
+			return "", err
+		}
+
+		room, err := v.VisibleRoom(account, id)
+		add(profiles.toRoom(room), "")
+		return "", err
 	}
 
-	omitHidden := func(rooms []*chatpb.Room) []*chatpb.Room {
-		return omitHiddenRooms(ctx, page.visibility, rooms, idOfRoom)
-	}
-	resp := &chatpb.SearchRoomsResponse{}
-	resp.Rooms, resp.NextPageToken, err = page.finish(encodePageToken(next), omitHidden)
-	return resp, err
+	next, err := page.fill(ctx, p.after, roundDownName)
+	return &chatpb.SearchRoomsResponse{Rooms: page.results, NextPageToken: encodePageToken(next)}, err
 }
 
 func (s roomService) ListMembers(
@@ -350,55 +343,39 @@ func (s roomService) ListMembers(
 		return nil, err
 	}
 
-	page := matchPage[*chatpb.Member]{size: p.size}
-	next := uint64(0)
-	if r.Pattern != "" { // a match reveals a part of a profile
-		page.visibility = s.newVisibility(ctx)
+	var query *state.NameQuery
+	page := &matchPage[*chatpb.Member, uint64]{service: s.Service, pattern: pattern, size: p.size}
+	if r.Pattern != "" {
+		query = s.userQuery(pattern, namecache.Disabled)
+		hideUsers(ctx, page, chatpb.AccountService_BatchGetAccounts_FullMethodName) // a match reveals a part of a profile
 	}
 
-	err = s.withQueuedView(ctx, func(v *state.View) error {
+	page.read = func(v *state.View, above uint64, limit int, add func(*chatpb.Member, uint64) bool) (uint64, error) {
 		room, err := v.VisibleRoom(callerFromContext(ctx).Account, id)
 		if err != nil {
-			return err
+			return 0, err
 		}
 		isMember := room.Role >= state.RoleReader
 		listsModerators := r.Role >= chatpb.MemberRole_MEMBER_ROLE_MODERATOR
 		mayList := isMember || (room.Role >= state.RoleInvited && listsModerators)
 		if !mayList {
-			return chaterr.ErrNotMember
+			return 0, chaterr.ErrNotMember
 		}
 		if room.Kind == state.Thread {
-			return chaterr.ErrNoSuchRoom
+			return 0, chaterr.ErrNoSuchRoom
 		}
 
-		matches := s.userMatcher(pattern, r.Pattern)
-		caller, _, _ := v.Account(callerFromContext(ctx).Account) // Members returns the error
-		viewer := s.viewerOf(ctx, v)
-		next, err = viewer.Members(id, afterID, state.Role(r.Role), maxExaminedRecords, func(m state.Member) bool {
-			if r.Pattern != "" {
-				a, _, _ := v.Account(m.Account) // Members returns the error
-				if a.Disabled || !matches(a.Name, a.DisplayName) {
-					return true
-				}
-			}
+		caller, _, _ := v.Account(callerFromContext(ctx).Account) // SearchMembers returns the error
+		return s.viewerOf(ctx, v).SearchMembers(id, above, state.Role(r.Role), limit, query, func(m state.Member) bool {
 			if !isMember || caller.Privacy.HideReadMarkers || v.IsBlockedBy(caller.ID, m.Account) {
 				m.ReadSeq = 0
 			}
-			return page.add(toMember(m), encodeNumberToken(m.Account))
+			return add(toMember(m), m.Account)
 		})
-		return err
-	})
-	if err != nil {
-		return nil, err
 	}
 
-	omitHidden := func(m []*chatpb.Member) []*chatpb.Member {
-		const method = chatpb.AccountService_BatchGetAccounts_FullMethodName
-		return omitHiddenUsers(ctx, page.visibility, method, m, (*chatpb.Member).GetName)
-	}
-	resp := &chatpb.ListMembersResponse{}
-	resp.Members, resp.NextPageToken, err = page.finish(encodeNumberToken(next), omitHidden)
-	return resp, err
+	next, err := page.fill(ctx, afterID, roundDownNumber)
+	return &chatpb.ListMembersResponse{Members: page.results, NextPageToken: encodeNumberToken(next)}, err
 }
 
 // readChangedRoom returns a room as the caller sees it, after the caller's

@@ -5,43 +5,74 @@ import (
 	"strings"
 )
 
+// spellingSeparator separates the spellings in a result of [FoldName]. It is not
+// UTF-8, so no result of [Fold] has it.
+const spellingSeparator = "\xff"
+
+// FoldName returns the form of a name that a [Pattern] compares: the result of
+// [Fold], and that for another spelling, such as "oneill" for "O'Neill".
+func FoldName(name string) string {
+	if other := otherSpelling(name); other != name {
+		return Fold(name) + spellingSeparator + Fold(other)
+	}
+	return Fold(name)
+}
+
 // Pattern selects accounts or rooms by their names. The zero Pattern matches
 // everything.
 type Pattern struct {
-	words [][]string // the parts of each word between its stars
+	folded string
+	words  [][]string // the parts of each word between its stars
 }
 
 // ParsePattern parses words that are separated by white space. In a word, *
 // matches any characters.
-func ParsePattern(s string) (p Pattern) {
-	for word := range strings.FieldsSeq(Fold(s)) {
-		p.words = append(p.words, strings.FieldsFunc(word, func(r rune) bool { return r == '*' }))
-	}
-	return p
-}
-
-// Matches reports whether each word of the pattern occurs anywhere in the name
-// or in the display name. It compares the results of [Fold], and also tries
-// other spellings, such as "oneill" for "O'Neill".
-func (p Pattern) Matches(name, displayName string) bool {
-	if len(p.words) == 0 {
-		return true
-	}
-
-	spellings := make([]string, 0, 4)
-	for _, s := range []string{name, displayName} {
-		spellings = append(spellings, Fold(s))
-		if other := otherSpelling(s); other != s {
-			spellings = append(spellings, Fold(other))
+func ParsePattern(s string) Pattern {
+	p := Pattern{folded: Fold(s)}
+	for word := range strings.FieldsSeq(p.folded) {
+		if parts := strings.FieldsFunc(word, func(r rune) bool { return r == '*' }); len(parts) > 0 {
+			p.words = append(p.words, parts)
 		}
 	}
 
+	// A repeated word would only multiply the work for each name.
+	slices.SortFunc(p.words, slices.Compare)
+	p.words = slices.CompactFunc(p.words, slices.Equal)
+	return p
+}
+
+// LongestPart returns a text that each match has in one of its folded names. It
+// is empty if the pattern matches everything.
+func (p Pattern) LongestPart() (longest string) {
+	for _, part := range slices.Concat(p.words...) {
+		if len(part) >= len(longest) {
+			longest = part
+		}
+	}
+	return longest
+}
+
+// Matches reports whether each word of the pattern occurs anywhere in the name
+// or in the display name. Both are results of [FoldName].
+func (p Pattern) Matches(name, displayName string) bool {
 	for _, parts := range p.words {
-		if !slices.ContainsFunc(spellings, func(s string) bool { return containsInOrder(s, parts) }) {
+		if !hasWord(displayName, parts) && !hasWord(name, parts) {
 			return false
 		}
 	}
 	return true
+}
+
+// Equals reports whether the pattern is the whole of a name, which is a result
+// of [FoldName].
+func (p Pattern) Equals(name string) bool {
+	spelling, _, _ := strings.Cut(name, spellingSeparator)
+	return spelling == p.folded
+}
+
+func hasWord(name string, parts []string) bool {
+	spelling, other, _ := strings.Cut(name, spellingSeparator)
+	return containsInOrder(spelling, parts) || containsInOrder(other, parts)
 }
 
 func containsInOrder(s string, parts []string) (found bool) {

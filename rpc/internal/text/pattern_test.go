@@ -25,11 +25,12 @@ func TestPattern(t *testing.T) {
 		{"213*marta", "u48213", "Marta Lindqvist", false},
 		{"o'neill", "u1", "Pat O’Neill", true},
 		{"oneill", "u1", "Pat O’Neill", true},
+		{"neill*pat", "u1", "Pat O’Neill", false},
 		{"jeanluc", "jean-luc", "", true},
 		{"太郎", "u1", "山田太郎", true},
 		{"かき", "かぎ", "", false},
 	} {
-		if got := ParsePattern(tt.pattern).Matches(tt.name, tt.displayName); got != tt.want {
+		if got := ParsePattern(tt.pattern).Matches(FoldName(tt.name), FoldName(tt.displayName)); got != tt.want {
 			t.Errorf("%+v: got %v", tt, got)
 		}
 	}
