@@ -32,7 +32,7 @@ type comparison struct {
 	profiles []harness.Profile // with the values of the flags
 
 	// These are the values of the flags.
-	before, texts, s3, wukongim, save, document, dir, cpuProfiles string
+	before, texts, s3, wukongim, save, document, dir, keep, cpuProfiles string
 
 	out      io.Writer
 	progress progress
@@ -227,6 +227,7 @@ func (c *comparison) measureProfile(ctx context.Context, p harness.Profile, colu
 					Texts:    c.texts,
 					S3:       c.s3,
 					WuKongIM: c.wukongim,
+					Keep:     c.keep,
 				}
 				if err := c.runJob(ctx, job, col.binary, repetition); err != nil {
 					errs = errors.Join(errs, fmt.Errorf("%s: %w", c.progress.step, err))

@@ -88,6 +88,7 @@ func parseArgs(args []string, helpOut io.Writer) (*comparison, error) {
 	set.StringVar(&c.document, "document", "", "`pattern` of Markdown files for -save (default: "+documentName+" there)")
 	set.StringVar(&c.before, "before", "", "`checkout` of an earlier version, which gets a column of its own")
 	set.StringVar(&c.dir, "dir", "", "`directory` on the disk to measure (default: the temporary directory)")
+	set.StringVar(&c.keep, "keep", "", "`directory` in which the profile product keeps its filled data for later runs")
 	set.StringVar(&c.cpuProfiles, "cpuprofile", "", "`directory` for the CPU profiles of all processes")
 
 	// Flags may stand before, between and after the names of the profiles.

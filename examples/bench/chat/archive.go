@@ -159,16 +159,16 @@ func (a *archive) awaitIndexing(ctx context.Context) error {
 	return err
 }
 
-// restart kills all nodes, and reports the time until all serve again.
-func (a *archive) restart(ctx context.Context) error {
-	a.ShowProgress("restarting all nodes")
-	a.KillAll()
+// restartNodes kills all nodes, and reports the time until all serve again.
+func restartNodes(ctx context.Context, c *harness.Cluster) error {
+	c.ShowProgress("restarting all nodes")
+	c.KillAll()
 	start := time.Now()
-	if err := a.StartMissingNodes(ctx); err != nil {
+	if err := c.StartMissingNodes(ctx); err != nil {
 		return err
 	}
-	a.AddFigure("restart after kill -9, s", time.Since(start).Seconds())
-	return a.AwaitRest(ctx, a.For)
+	c.AddFigure("restart after kill -9, s", time.Since(start).Seconds())
+	return c.AwaitRest(ctx, c.For)
 }
 
 // pageReader reads one page of a list, and returns the token of the next page.
@@ -224,7 +224,7 @@ func searchAll(ctx context.Context, conn grpc.ClientConnInterface, token string)
 // measureSearches restarts the nodes, so that the first search finds nothing in
 // their memory.
 func (a *archive) measureSearches(ctx context.Context) error {
-	if err := a.restart(ctx); err != nil {
+	if err := restartNodes(ctx, a.Cluster); err != nil {
 		return err
 	}
 	if err := a.measureList(ctx, "first search", 1, searchAll); err != nil {

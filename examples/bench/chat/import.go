@@ -65,14 +65,19 @@ func importMessages(ctx context.Context, c *harness.Cluster, cluster *admin.Clie
 			})
 		}
 
-		resp, err := cluster.ImportMessages(ctx, r)
-		if err != nil {
+		if err := importAll(ctx, cluster, r); err != nil {
 			return err
-		}
-		if len(resp.Notes) > 0 {
-			return fmt.Errorf("the import has the note %v", resp.Notes[0])
 		}
 		c.ShowProgress("%d messages", first)
 	}
 	return nil
+}
+
+// importAll fails if the cluster skips a part of the request.
+func importAll(ctx context.Context, cluster *admin.Client, r *adminpb.ImportMessagesRequest) error {
+	resp, err := cluster.ImportMessages(ctx, r)
+	if err == nil && len(resp.Notes) > 0 {
+		return fmt.Errorf("the import has the note %v", resp.Notes[0])
+	}
+	return err
 }

@@ -125,13 +125,13 @@ func (a *archive) measureReplacement(ctx context.Context) error {
 	a.AddFigure("replacement of a node, s", elapsed.Seconds())
 	a.AddFigure("send during a replacement, per second", float64(len(all))/elapsed.Seconds())
 	a.AddPercentiles("send during a replacement", all)
-	return a.awaitVoters(ctx)
+	return awaitVoters(ctx, a.Cluster)
 }
 
-// awaitVoters waits until the new node has taken the place of the lost one.
-func (a *archive) awaitVoters(ctx context.Context) (err error) {
-	a.ShowProgress("waiting until the new node votes")
-	operator, err := dialAdmin(ctx, a.Cluster)
+// awaitVoters waits until the new nodes vote, and no lost node is a server.
+func awaitVoters(ctx context.Context, c *harness.Cluster) (err error) {
+	c.ShowProgress("waiting until all nodes vote")
+	operator, err := dialAdmin(ctx, c)
 	if err != nil {
 		return err
 	}
@@ -139,8 +139,8 @@ func (a *archive) awaitVoters(ctx context.Context) (err error) {
 
 	return harness.Retry(ctx, time.Minute, func(ctx context.Context) error {
 		status, err := operator.Status(ctx)
-		if err == nil && (status.FailuresTolerated == 0 || len(status.Servers) != len(a.Addrs)) {
-			return errors.New("the new node does not vote")
+		if err == nil && (status.FailuresTolerated == 0 || len(status.Servers) != len(c.Addrs)) {
+			return errors.New("a new node does not vote")
 		}
 		return err
 	})

@@ -32,13 +32,14 @@ func main() {
 		OpenGateway:   openGateway,
 		OpenMessenger: openMessenger,
 		Profiles: map[string]func(context.Context, *harness.Cluster) error{
-			"mix":    runMix,
-			"storm":  runStorm,
-			"lines":  runLines,
-			"import": runImport,
-			"export": runExport,
-			"large":  runLarge,
-			"files":  runFiles,
+			"mix":     runMix,
+			"storm":   runStorm,
+			"lines":   runLines,
+			"import":  runImport,
+			"export":  runExport,
+			"large":   runLarge,
+			"files":   runFiles,
+			"product": runProduct,
 		},
 	})
 }

@@ -56,6 +56,10 @@ type Job struct {
 	// Dir is an empty directory for the data of the nodes.
 	Dir string
 
+	// Keep is a directory in which the profile product keeps its filled data
+	// for later jobs. If it is empty, each job fills its own.
+	Keep string
+
 	// Secret is the cluster secret of the nodes. [Job.Run] generates it.
 	Secret string
 

@@ -344,6 +344,18 @@ var Profiles = []Profile{
 		Repetitions: 3,
 		NeedsTexts:  true,
 	},
+	{
+		Name: "product",
+		Help: `n users are in one room, with a message each, and each tenth message has
+			three replies. A seller has n/2 orders. When the nodes have been idle for
+			-warm, each everyday call is repeated 100 times, or for -for. A restart,
+			a failover, the replacement of a node and an erasure follow. See -keep.`,
+		Systems:     []System{chat},
+		N:           []int{1000, 1_000_000},
+		Warm:        12 * time.Second, // longer than the pauses of indexing
+		For:         2 * time.Second,
+		Repetitions: 1,
+	},
 }
 
 // FindProfile returns the profile with a name. Its error lists the valid names.

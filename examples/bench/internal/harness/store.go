@@ -150,6 +150,12 @@ func (r storeRun) measureOutages(
 	return nil
 }
 
+// KillLeader runs one round of the profile failover, and returns the time from
+// the end of the leader to the next receipt.
+func (c *Cluster) KillLeader(ctx context.Context, store Store) (time.Duration, error) {
+	return storeRun{Cluster: c, store: store}.killLeader(ctx)
+}
+
 // killLeader returns the time from the end of the leader to the next receipt.
 func (r storeRun) killLeader(ctx context.Context) (outage time.Duration, err error) {
 	client, err := r.store.Connect(ctx, AnyNode, firstRoom)
