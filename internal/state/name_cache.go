@@ -88,24 +88,30 @@ func decodeRoomNames(room, details []byte) (n names, err error) {
 
 // dropChangedNames drops the block whose names a write changes. Call it before
 // the cache of records has the write.
+//
+// Each message writes the Room record, so a comparison would slow down sends.
+// The command that renames a room therefore calls dropRoomNames itself.
 func (b *Batch) dropChangedNames(c change) {
-	caches := b.state.names
-	drop := func(cache *namecache.Cache) { cache.Drop(lastNumber(c.key)/caches.blockIDs, b.meta.Index) }
-
 	switch kind := c.key[0]; {
 	case kind == keyAccount && changesRecord(b, c, isSameAccountName):
-		drop(&caches.accounts)
+		b.dropAccountNames(parseIDKey(c.key))
 	case kind == keyProfile && changesRecord(b, c, isSameDisplayName):
-		drop(&caches.accounts)
-
-	// Each message writes the Room record, so that one is not compared.
+		b.dropAccountNames(parseIDKey(c.key))
 	case kind == keyRoom && parseIDKey(c.key) > b.meta.LastId: // a new room
-		drop(&caches.rooms)
+		b.dropRoomNames(parseIDKey(c.key))
 	case kind == keyDetails && changesRecord(b, c, isSameRoomName):
-		drop(&caches.rooms)
+		b.dropRoomNames(parseIDKey(c.key))
 	case isInList(c.key, listDeletedRooms):
-		drop(&caches.rooms)
+		b.dropRoomNames(lastNumber(c.key))
 	}
+}
+
+func (b *Batch) dropAccountNames(account uint64) {
+	b.state.names.accounts.Drop(account/b.state.names.blockIDs, b.meta.Index)
+}
+
+func (b *Batch) dropRoomNames(room uint64) {
+	b.state.names.rooms.Drop(room/b.state.names.blockIDs, b.meta.Index)
 }
 
 // changesRecord reports whether a write may change what isSame compares. Most
@@ -132,11 +138,7 @@ func isSameDisplayName(a, b *fsmpb.Profile) bool {
 	return a.DisplayName == b.DisplayName && a.DisplayNameFromHost == b.DisplayNameFromHost
 }
 
-// isSameRoomName also notices a new name in the Room record, because the details
-// have the position of that change.
-func isSameRoomName(a, b *fsmpb.RoomDetails) bool {
-	return a.DisplayName == b.DisplayName && a.ChangeIndex == b.ChangeIndex
-}
+func isSameRoomName(a, b *fsmpb.RoomDetails) bool { return a.DisplayName == b.DisplayName }
 
 // block returns the block with a number, and builds it if necessary. It returns
 // nil after the last block, and after an error.

@@ -18,9 +18,9 @@ type NameQuery struct {
 	// cached, so all queries must have the same function.
 	Fold func(name string) string
 
-	// Part occurs in a folded name of each match. The longer it is, the fewer
-	// entries Matches is asked about. It may be empty.
-	Part string
+	// Parts are texts that each match has in its folded names. They spare most
+	// calls of Matches.
+	Parts []string
 
 	Matches func(namecache.Entry) bool
 }
@@ -36,7 +36,7 @@ type nameSearch struct {
 	source      nameSource
 	directReads int // that are left
 
-	// found has the results of matchesFrom, because several lists can need them.
+	// found has the results of matchesIn, because several lists can need them.
 	found map[uint64][]uint64
 }
 
@@ -51,8 +51,8 @@ func (v *View) newNameSearch(q *NameQuery, source nameSource) *nameSearch {
 
 // scanIDs is [View.scanIDs] for the IDs that match. limit counts only these.
 //
-// The list and the matches skip to each other's next ID, so the work depends on
-// the shorter of the two.
+// The list and the matches skip to each other's next ID. So a short list needs
+// few blocks, and a rare name few entries of the list.
 func (s *nameSearch) scanIDs(prefix []byte, above uint64, limit int, f func(id uint64) bool) (next uint64, err error) {
 	v := s.view
 	if s.query == nil || above == math.MaxUint64 {
@@ -91,46 +91,31 @@ func (s *nameSearch) nextCandidate(id uint64) uint64 {
 	}
 
 	size := s.view.names.blockIDs
-	for from := id / size; ; from++ {
-		matches := s.matchesFrom(from)
-		if len(matches) == 0 {
-			return math.MaxUint64
-		}
-		if i, _ := slices.BinarySearch(matches, id); i < len(matches) {
-			return matches[i]
-		}
+	matches := s.matchesIn(id / size)
+	if i, _ := slices.BinarySearch(matches, id); i < len(matches) {
+		return matches[i]
 	}
+	return (id/size + 1) * size
 }
 
-// matchesFrom finds the first block with matches from a number on, and returns
-// their sorted IDs.
-func (s *nameSearch) matchesFrom(number uint64) []uint64 {
-	var searched []uint64
+// matchesIn returns the sorted IDs of the matches in a block.
+func (s *nameSearch) matchesIn(number uint64) []uint64 {
 	ids, isKnown := s.found[number]
-	for !isKnown {
-		b := s.block(number)
-		if b == nil {
-			break
-		}
-		searched = append(searched, number)
-
-		for e := range b.Find(s.query.Part, "", "") {
-			if s.query.Matches(e) {
-				ids = append(ids, e.ID)
-			}
-		}
-		if len(ids) > 0 {
-			slices.Sort(ids)
-			break
-		}
-
-		number = b.Next
-		ids, isKnown = s.found[number]
+	if isKnown {
+		return ids
+	}
+	b := s.block(number)
+	if b == nil {
+		return nil
 	}
 
-	for _, number := range searched {
-		s.found[number] = ids
+	for e := range b.Find(s.query.Parts, "", "") {
+		if s.query.Matches(e) {
+			ids = append(ids, e.ID)
+		}
 	}
+	slices.Sort(ids)
+	s.found[number] = ids
 	return ids
 }
 
@@ -167,7 +152,7 @@ func (s *nameSearch) scanNames(letter byte, after string, limit int, f func(id u
 func (s *nameSearch) firstByName(letter byte, after string, limit int) (first []namecache.Entry) {
 	before := "" // once first is full, a further match must precede this name
 	for b := s.block(0); b != nil; b = s.block(b.Next) {
-		for e := range b.Find(s.query.Part, after, before) {
+		for e := range b.Find(s.query.Parts, after, before) {
 			isListed := letter != keyPublic || e.Flags.Has(namecache.Public)
 			if !isListed || !s.query.Matches(e) {
 				continue

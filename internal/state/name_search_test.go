@@ -18,7 +18,7 @@ import (
 // nameContains returns the query for the names and display names that contain a
 // text in lower case.
 func nameContains(part string) *NameQuery {
-	return &NameQuery{Fold: strings.ToLower, Part: part, Matches: func(e namecache.Entry) bool {
+	return &NameQuery{Fold: strings.ToLower, Parts: []string{part}, Matches: func(e namecache.Entry) bool {
 		return strings.Contains(e.FoldedName, part) || strings.Contains(e.FoldedDisplayName, part)
 	}}
 }
@@ -63,8 +63,8 @@ func checkCachedNames(t *testing.T, v *View) {
 	t.Helper()
 	for _, s := range []*nameSearch{v.searchAccounts(anyName), v.searchRooms(anyName)} {
 		for number := uint64(0); s.block(number) != nil; number = s.block(number).Next {
-			got := slices.Collect(s.block(number).Find("", "", ""))
-			want := slices.Collect(s.buildBlock(number).Find("", "", ""))
+			got := slices.Collect(s.block(number).Find(nil, "", ""))
+			want := slices.Collect(s.buildBlock(number).Find(nil, "", ""))
 			if !slices.Equal(got, want) {
 				t.Fatalf("entry %d: the cache has %v, want %v", v.Applied(), got, want)
 			}
@@ -124,7 +124,7 @@ func checkNameSearches(t *testing.T, v *View, g *statetest.Generator) {
 
 		want := slices.DeleteFunc(all, func(e namecache.Entry) bool { return !q.Matches(e) })
 		if got := readAll(1+g.IntN(4), q); !slices.Equal(got, want) {
-			t.Fatalf("entry %d, list %d, %q: got %v, want %v", v.Applied(), i, q.Part, got, want)
+			t.Fatalf("entry %d, list %d, %q: got %v, want %v", v.Applied(), i, q.Parts, got, want)
 		}
 	}
 }
@@ -153,4 +153,32 @@ func TestNameCache_Drop(t *testing.T) {
 	h.mustApply(ann, &DeleteAccount{PasswordVersion: 1, Erase: true})
 	search(old)
 	assert.False(t, isCached())
+}
+
+// TestNameCache_Disabled: a disabled account has only a display name from the
+// application. Random commands seldom get there.
+func TestNameCache_Disabled(t *testing.T) {
+	h := newHarness(t)
+	ann := h.addUser("ann")
+	h.mustApply(ann, &UpdateAccount{DisplayName: new("Ann")})
+	checkCachedNames(t, h.newView())
+
+	h.mustApply(Actor{}, &AdminUpdateAccount{Name: "ann", Disabled: new(true)})
+	checkCachedNames(t, h.newView())
+
+	h.mustApply(Actor{}, &SetHostProfile{Account: ann.Account, DisplayName: "Ann"})
+	checkCachedNames(t, h.newView())
+}
+
+// TestNameSearch_OnlyOwnBlocks: a search in a small tenant does not read the names
+// of the whole cluster.
+func TestNameSearch_OnlyOwnBlocks(t *testing.T) {
+	h := newHarness(t)
+	h.state.names.blockIDs = 4
+	h.state.names.directReads = 0
+	room := h.mustApply(h.addUser("ann"), &CreateRoom{Name: "room"}).Room
+	stranger := h.addUser("bob")
+
+	must.Get(h.newView().AccountsInRooms([]uint64{room}, 0, 9, nameContains("bob"), nil))
+	assert.Zero(t, h.state.names.accounts.Get(stranger.Account/4, math.MaxUint64))
 }

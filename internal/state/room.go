@@ -145,6 +145,7 @@ func (t *tx) updateRoom(c *UpdateRoom) *Result {
 			}
 		}
 		rec.Name = *c.Name
+		t.batch.dropRoomNames(c.Room)
 	}
 	if c.Rules != nil {
 		t.voidInvitationsByRule(c.Room, details, rec.Rules, c.Rules)

@@ -77,10 +77,10 @@ func NewBlock(firstID, next uint64, entries []Entry) *Block {
 	return &Block{Next: next, firstID: firstID, text: string(text), lines: lines}
 }
 
-// Find yields the entries that have part in one of their folded names, sorted by
-// name. It may yield a few others too. Unless after and before are empty, it
+// Find yields the entries that have all parts in their folded names, sorted by
+// name. It may yield others too. Unless after and before are empty, it
 // reads only the entries whose names are between them.
-func (b *Block) Find(part, after, before string) iter.Seq[Entry] {
+func (b *Block) Find(parts []string, after, before string) iter.Seq[Entry] {
 	return func(yield func(Entry) bool) {
 		first, end := 0, len(b.lines)
 		if after != "" {
@@ -90,7 +90,8 @@ func (b *Block) Find(part, after, before string) iter.Seq[Entry] {
 			end = sort.Search(end, func(i int) bool { return b.entry(i).Name >= before })
 		}
 
-		for i := first; i < end; i++ {
+		part, hasAll := choosePart(b.text[b.start(min(first, end)):b.start(end)], parts)
+		for i := first; hasAll && i < end; i++ {
 			distance := strings.Index(b.text[b.start(i):b.start(end)], part)
 			if distance < 0 {
 				return
@@ -105,6 +106,22 @@ func (b *Block) Find(part, after, before string) iter.Seq[Entry] {
 			}
 		}
 	}
+}
+
+// choosePart returns the part that occurs last for the first time, which is
+// probably the rarest.
+func choosePart(text string, parts []string) (rarest string, hasAll bool) {
+	latest := -1
+	for _, part := range parts {
+		at := strings.Index(text, part)
+		if at < 0 {
+			return "", false
+		}
+		if at > latest {
+			rarest, latest = part, at
+		}
+	}
+	return rarest, true
 }
 
 func (b *Block) entry(i int) Entry {

@@ -18,7 +18,7 @@ func TestBlock_Size(t *testing.T) {
 	} {
 		e := Entry{ID: 1030, Name: name, FoldedName: strings.ToLower(name), FoldedDisplayName: displayName, Flags: Guest}
 		b := NewBlock(1024, 2, []Entry{e})
-		assert.Equal(t, []Entry{e}, slices.Collect(b.Find(displayName, "", "")))
+		assert.Equal(t, []Entry{e}, slices.Collect(b.Find(strings.Fields(displayName), "", "")))
 
 		size := len(b.text) + int(unsafe.Sizeof(line{}))
 		assert.True(t, size <= 100, "%s takes %d bytes", name, size)
@@ -34,13 +34,15 @@ func TestBlock_Find(t *testing.T) {
 	}
 	b := NewBlock(0, 1, entries)
 
-	find := func(part, after, before string) (names []string) {
-		for e := range b.Find(part, after, before) {
+	find := func(parts, after, before string) (names []string) {
+		for e := range b.Find(strings.Fields(parts), after, before) {
 			names = append(names, e.Name)
 		}
 		return names
 	}
 	assert.Equal(t, []string{"nnx", "xnn"}, find("nn", "", ""))
 	assert.Equal(t, []string{"nnx", "xnn"}, find("", "an", "zoe"))
+	assert.Equal(t, []string{"xnn"}, find("n xn", "", ""))
+	assert.Equal(t, nil, find("n q", "", ""))
 	assert.Equal(t, nil, find("", "zoe", "an"))
 }

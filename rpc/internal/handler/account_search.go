@@ -12,7 +12,6 @@ type accountSearch struct {
 	accountService
 	request *chatpb.ListAccountsRequest
 	page    pageRequest
-	pattern namePattern
 	query   *state.NameQuery
 }
 
@@ -32,7 +31,6 @@ func (s accountService) ListAccounts(
 		accountService: s,
 		request:        r,
 		page:           p,
-		pattern:        pattern,
 		query:          s.userQuery(pattern, s.unsearchable(ctx)),
 	}
 	resp := &chatpb.ListAccountsResponse{}
@@ -99,7 +97,7 @@ func (s *accountSearch) findInOwnRooms(ctx context.Context) ([]*chatpb.Account, 
 }
 
 func newAccountPage[P string | uint64](ctx context.Context, s *accountSearch) *matchPage[*chatpb.Account, P] {
-	page := &matchPage[*chatpb.Account, P]{service: s.Service, pattern: s.pattern, size: s.page.size}
+	page := &matchPage[*chatpb.Account, P]{service: s.Service, size: s.page.size, isSearch: true}
 	hideUsers(ctx, page, chatpb.AccountService_ListAccounts_FullMethodName)
 	return page
 }

@@ -68,7 +68,7 @@ const (
 )
 
 func (s adminService) ListRooms(ctx context.Context, r *adminpb.ListRoomsRequest) (*adminpb.ListRoomsResponse, error) {
-	p, after, err := parseNumberedPage(r.PageSize, r.PageToken)
+	p, after, err := parseRankedPage(r.PageSize, r.PageToken)
 	if err != nil {
 		return nil, err
 	}
@@ -77,8 +77,11 @@ func (s adminService) ListRooms(ctx context.Context, r *adminpb.ListRoomsRequest
 		return nil, err
 	}
 	name, _ := s.accountName("user", r.User) // no account has an empty name
+	if pattern.matchesAll() {
+		after = max(after, rankPartOfName)
+	}
 
-	page := &matchPage[*chatpb.Room, uint64]{service: s.Service, pattern: pattern, size: p.size}
+	page := &matchPage[*chatpb.Room, uint64]{service: s.Service, size: p.size, isSearch: !pattern.matchesAll()}
 	page.read = func(v *state.View, after uint64, limit int, add func(*chatpb.Room, uint64) bool) (uint64, error) {
 		account, err := v.AccountID(name)
 		if r.User != "" && account == 0 {
@@ -93,7 +96,7 @@ func (s adminService) ListRooms(ctx context.Context, r *adminpb.ListRoomsRequest
 		switch {
 		case next != 0:
 			return rank + next, err
-		case rank >= rankPartOfName, pattern.matchesAll():
+		case rank >= rankPartOfName:
 			return 0, err
 		default:
 			return rank + rankStep, err
@@ -101,11 +104,33 @@ func (s adminService) ListRooms(ctx context.Context, r *adminpb.ListRoomsRequest
 	}
 
 	next, err := page.fill(ctx, after, roundDownNumber)
-	return &adminpb.ListRoomsResponse{Rooms: page.results, NextPageToken: encodeNumberToken(next)}, err
+	return &adminpb.ListRoomsResponse{Rooms: page.results, NextPageToken: encodeRankedToken(next)}, err
+}
+
+// encodeRankedToken returns the page token for a position of ListRooms. Earlier
+// versions have no ranks. So the token of the last rank is the plain ID, and the
+// others are negative, which those versions reject.
+func encodeRankedToken(position uint64) string {
+	if position == 0 {
+		return ""
+	}
+	return encodePageToken(strconv.FormatInt(int64(position-rankPartOfName), 10))
+}
+
+// parseRankedPage is parseNumberedPage for the tokens of encodeRankedToken.
+func parseRankedPage(size int32, token string) (p pageRequest, position uint64, err error) {
+	if p, err = parsePageRequest(size, token); err != nil || p.after == "" {
+		return p, 0, err
+	}
+	n, err := strconv.ParseInt(p.after, 10, 64)
+	if err != nil {
+		return p, 0, errPageToken
+	}
+	return p, uint64(n) + rankPartOfName, nil
 }
 
 // queryForRank returns the query for the rooms with a rank. Without a pattern,
-// all rooms have the first rank.
+// all rooms have the last rank.
 func queryForRank(p namePattern, rank uint64) *state.NameQuery {
 	if p.matchesAll() {
 		return nil

@@ -29,11 +29,25 @@ func (s adminService) ListAccounts(
 		return nil, err
 	}
 
-	page := &matchPage[*adminpb.ManagedAccount, string]{service: s.Service, pattern: pattern, size: p.size}
+	// The ID 42 is a part of thousands of other IDs, so the whole name comes first.
+	wholeName, _ := s.accountName("pattern", r.Pattern) // no account has an empty name
+	const beforeAllNames = "\x00"
+
+	page := &matchPage[*adminpb.ManagedAccount, string]{service: s.Service, size: p.size, isSearch: !pattern.matchesAll()}
 	page.read = func(v *state.View, after string, limit int, add func(*adminpb.ManagedAccount, string) bool) (string, error) {
+		addAccount := func(a state.Account, position string) bool {
+			account, _ := s.readManagedAccount(v, a) // the view keeps the error
+			return add(account, position)
+		}
+
+		if after == "" {
+			a, exists, err := v.AccountByName(wholeName)
+			if isFull := exists && !addAccount(a, beforeAllNames); isFull {
+				return beforeAllNames, err
+			}
+		}
 		return v.Accounts(after, limit, pattern.query(), func(a state.Account) bool {
-			account, _ := s.readManagedAccount(v, a) // Accounts returns the error
-			return add(account, a.Name)
+			return a.Name == wholeName || addAccount(a, a.Name)
 		})
 	}
 

@@ -21,9 +21,9 @@ import (
 // result. It reads in rounds, because the Authorizer cannot be asked while a view
 // is open, and so that other callers get their turns.
 type matchPage[T proto.Message, P string | uint64] struct {
-	service *Service
-	pattern namePattern
-	size    int
+	service  *Service
+	size     int
+	isSearch bool // read has a query, which can take milliseconds
 
 	// read calls add for up to limit matches after a position, until add returns
 	// false. It returns the position at which it has stopped.
@@ -36,6 +36,10 @@ type matchPage[T proto.Message, P string | uint64] struct {
 	results []T
 	bytes   int // of the results
 	last    P   // position of the last result
+
+	// work is the time in read and in the Authorizer. It excludes the time in
+	// the queue, which a caller could prolong.
+	work time.Duration
 }
 
 type match[T, P any] struct {
@@ -72,14 +76,14 @@ func (p *matchPage[T, P]) fill(ctx context.Context, after P, roundDown func(low,
 	var end P
 	next, err = p.readRound(ctx, after, p.size) // which usually fills the page
 
-	start := time.Now()
+	p.work = 0 // the first round may have filled the cache of names
 	for err == nil && next != end && !p.isFull() {
 		after = next
 		next, err = p.readRound(ctx, after, maxExaminedRecords)
 
 		// The Authorizer may need minutes to reject all matches, and the client
 		// would give up. The match at next may be hidden, so it is no token.
-		if next != end && !p.isFull() && time.Since(start) >= maxSearchTime {
+		if next != end && !p.isFull() && p.work >= maxSearchTime {
 			return max(roundDown(after, next), p.last), err
 		}
 	}
@@ -96,17 +100,20 @@ func (p *matchPage[T, P]) readRound(ctx context.Context, after P, limit int) (ne
 		}
 	}
 
-	withView := p.service.withScanView
-	if p.pattern.matchesAll() {
-		withView = p.service.withQueuedView
+	withView := p.service.withQueuedView
+	if p.isSearch {
+		withView = p.service.withScanView
 	}
 	err = withView(ctx, func(v *state.View) (err error) {
+		defer p.addWorkSince(time.Now())
 		next, err = p.read(v, after, limit, add)
 		return err
 	})
 	if err != nil {
 		return next, err
 	}
+
+	defer p.addWorkSince(time.Now())
 
 	// Doubling the step keeps the number of questions to the application small.
 	for from, step := 0, p.size; from < len(undecided); from, step = from+step, 2*step {
@@ -118,6 +125,8 @@ func (p *matchPage[T, P]) readRound(ctx context.Context, after P, limit int) (ne
 	}
 	return next, p.visibility.Err()
 }
+
+func (p *matchPage[T, P]) addWorkSince(start time.Time) { p.work += time.Since(start) }
 
 // add adds a result, and reports whether the page has room for more.
 func (p *matchPage[T, P]) add(result T, position P) bool {

@@ -198,7 +198,7 @@ func TestMatchPage_CommonElsewhere(t *testing.T) {
 }
 
 // TestMatchPage_Flood: searches for names wait in the queue of scans, which has
-// only half of the CPUs. Sends and plain lists do not.
+// only half of the CPUs. Sends do not.
 func TestMatchPage_Flood(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := &crowd{testHost: newTestHost(t, zap.NewNop())}
@@ -212,7 +212,6 @@ func TestMatchPage_Flood(t *testing.T) {
 			time.AfterFunc(time.Second, must.Get(c.scans.Begin(t.Context(), 0)))
 
 			must.Get(chatpb.NewMessageServiceClient(c.conn).Send(c.caller.withToken(t.Context()), send))
-			search("", "")
 			assert.Equal(t, 0, time.Since(start), method)
 			search("a", "")
 			assert.Equal(t, time.Second, time.Since(start), method)
@@ -235,7 +234,7 @@ func TestAdminListRooms_WholeNameFirst(t *testing.T) {
 	request := &adminpb.ListRoomsRequest{Pattern: "hidden", PageSize: 3}
 	for more := true; more; more = request.PageToken != "" {
 		r := must.Get(adminService{Service: c.Service}.ListRooms(ctx, request))
-		assert.NotZero(t, r.Rooms)
+		assert.NotZero(t, len(r.Rooms))
 		for _, room := range r.Rooms {
 			got = append(got, room.Id)
 		}
@@ -244,6 +243,29 @@ func TestAdminListRooms_WholeNameFirst(t *testing.T) {
 	}
 	assert.Equal(t, []string{keyed, public, byDisplayName, private}, got[:4])
 	assert.Equal(t, 1204, len(got))
+
+	request.PageToken = encodeNumberToken(roomNumber(got[1202])) // as from a version without ranks
+	assert.Equal(t, "kim1199-hidden", joinNames(must.Get(adminService{Service: c.Service}.ListRooms(ctx, request)).Rooms))
+}
+
+func TestAdminListAccounts_WholeNameFirst(t *testing.T) {
+	h := newTestHost(t, zap.NewNop())
+	ctx := context.WithValue(t.Context(), callerKey{}, h.newUser("tom").Actor)
+	h.newUser("atom")
+	h.newUser("tomas")
+
+	for size := range int32(3) {
+		var got []string
+		request := &adminpb.ListAccountsRequest{Pattern: "Tom", PageSize: size}
+		for more := true; more; more = request.PageToken != "" {
+			r := must.Get(adminService{Service: h.Service}.ListAccounts(ctx, request))
+			for _, a := range r.Accounts {
+				got = append(got, a.Account.Name)
+			}
+			request.PageToken = r.NextPageToken
+		}
+		assert.Equal(t, []string{"tom", "atom", "tomas"}, got)
+	}
 }
 
 func joinNames[T interface{ GetName() string }](records []T) (names string) {

@@ -19,7 +19,7 @@ func parseNamePattern(pattern string) (namePattern, error) {
 	return namePattern{text.ParsePattern(pattern), pattern}, nil
 }
 
-func (p namePattern) matchesAll() bool { return p.LongestPart() == "" }
+func (p namePattern) matchesAll() bool { return len(p.Parts()) == 0 }
 
 func (p namePattern) matchesEntry(e namecache.Entry) bool {
 	return p.Matches(e.FoldedName, e.FoldedDisplayName)
@@ -35,7 +35,7 @@ func (p namePattern) query() *state.NameQuery {
 
 // queryFunc returns the query for some matches of the pattern.
 func (p namePattern) queryFunc(matches func(namecache.Entry) bool) *state.NameQuery {
-	return &state.NameQuery{Fold: text.FoldName, Part: p.LongestPart(), Matches: matches}
+	return &state.NameQuery{Fold: text.FoldName, Parts: p.Parts(), Matches: matches}
 }
 
 // userQuery returns the query with which users search for other users. It omits
@@ -44,12 +44,12 @@ func (p namePattern) queryFunc(matches func(namecache.Entry) bool) *state.NameQu
 func (s *Service) userQuery(p namePattern, omitted namecache.Flags) *state.NameQuery {
 	return p.queryFunc(func(e namecache.Entry) bool {
 		switch {
-		case e.Flags.Has(omitted), !p.matchesEntry(e):
+		case e.Flags.Has(omitted):
 			return false
 		case s.isID(e.Name):
 			return e.Name == p.raw || p.Matches("", e.FoldedDisplayName)
 		default:
-			return true
+			return p.matchesEntry(e)
 		}
 	})
 }

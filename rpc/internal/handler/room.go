@@ -299,12 +299,13 @@ func (s roomService) SearchRooms(
 
 	account := callerFromContext(ctx).Account
 	hasDirectory := s.hasDirectory(ctx)
-	page := &matchPage[*chatpb.Room, string]{service: s.Service, pattern: pattern, size: p.size}
+	query := pattern.query()
+	page := &matchPage[*chatpb.Room, string]{service: s.Service, size: p.size, isSearch: hasDirectory && query != nil}
 	hideRooms(ctx, page)
 	page.read = func(v *state.View, after string, limit int, add func(*chatpb.Room, string) bool) (string, error) {
 		profiles := s.newProfileReader(v)
 		if hasDirectory {
-			return v.PublicRooms(account, after, limit, pattern.query(), func(room state.Room) bool {
+			return v.PublicRooms(account, after, limit, query, func(room state.Room) bool {
 				return add(profiles.toRoom(room), room.Name)
 			})
 		}
@@ -344,8 +345,8 @@ func (s roomService) ListMembers(
 	}
 
 	var query *state.NameQuery
-	page := &matchPage[*chatpb.Member, uint64]{service: s.Service, pattern: pattern, size: p.size}
-	if r.Pattern != "" {
+	page := &matchPage[*chatpb.Member, uint64]{service: s.Service, size: p.size, isSearch: r.Pattern != ""}
+	if page.isSearch {
 		query = s.userQuery(pattern, namecache.Disabled)
 		hideUsers(ctx, page, chatpb.AccountService_BatchGetAccounts_FullMethodName) // a match reveals a part of a profile
 	}

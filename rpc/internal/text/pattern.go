@@ -19,7 +19,7 @@ func FoldName(name string) string {
 }
 
 // Pattern selects accounts or rooms by their names. The zero Pattern matches
-// everything.
+// everything. A Pattern is not safe for concurrent use.
 type Pattern struct {
 	folded string
 	words  [][]string // the parts of each word between its stars
@@ -34,29 +34,21 @@ func ParsePattern(s string) Pattern {
 			p.words = append(p.words, parts)
 		}
 	}
-
-	// A repeated word would only multiply the work for each name.
-	slices.SortFunc(p.words, slices.Compare)
-	p.words = slices.CompactFunc(p.words, slices.Equal)
 	return p
 }
 
-// LongestPart returns a text that each match has in one of its folded names. It
-// is empty if the pattern matches everything.
-func (p Pattern) LongestPart() (longest string) {
-	for _, part := range slices.Concat(p.words...) {
-		if len(part) >= len(longest) {
-			longest = part
-		}
-	}
-	return longest
-}
+// Parts returns the texts that each match has in its folded names. There are none
+// if the pattern matches everything.
+func (p Pattern) Parts() []string { return slices.Concat(p.words...) }
 
 // Matches reports whether each word of the pattern occurs anywhere in the name
 // or in the display name. Both are results of [FoldName].
 func (p Pattern) Matches(name, displayName string) bool {
-	for _, parts := range p.words {
+	for i, parts := range p.words {
 		if !hasWord(displayName, parts) && !hasWord(name, parts) {
+			// The next name probably lacks this word too. Otherwise, fifty words
+			// that all names have would multiply the work of a search.
+			p.words[0], p.words[i] = p.words[i], p.words[0]
 			return false
 		}
 	}
