@@ -150,7 +150,7 @@ func TestAccess_History(t *testing.T) {
 		},
 		"search": func(_ *harness, v *View) bool {
 			room, _ := v.SearchRoom(bob, s.room)
-			_, root := v.LastThread(room, math.MaxUint64)
+			root, _ := v.LastThread(room, math.MaxUint64)
 			return root != 0
 		},
 		"threads":          listsRoom(func(v *View, f func(Room) bool) { _, _ = v.Threads(bob, s.room, 0, 10, f) }),

@@ -64,29 +64,31 @@ func (v *View) SearchRooms(account, first, last uint64, limit int) (rooms []Sear
 // LastThread returns the last readable thread of a room whose root message has
 // a number of at most lastRoot. root is the number of this root message, or 0
 // if there is no such thread.
-func (v *View) LastThread(room SearchRoom, lastRoot uint64) (thread SearchRoom, root uint64) {
+func (v *View) LastThread(room SearchRoom, lastRoot uint64) (root, thread uint64) {
 	if room.FirstRoot > lastRoot || !v.canRead() {
-		return thread, 0
+		return 0, 0
 	}
 
 	lower := threadRootPrefix(room.ID, room.FirstRoot)
 	upper := prefixEnd(threadRootPrefix(room.ID, lastRoot))
 	it, err := v.openIterator(lower, upper)
 	if !v.noError(lower, err) {
-		return thread, 0
+		return 0, 0
 	}
 	defer func() { v.noError(lower, v.closeIterator(it)) }()
 
 	if value, err := moveIterator(it, it.Last); !v.noError(lower, err) || value == nil {
-		return thread, 0
+		return 0, 0
 	}
 
-	_, id := parseThreadKey(it.Key())
-	rec := v.room(id)
-	if rec == nil {
-		return thread, 0
-	}
-	return newSearchRoom(id, rec, &fsmpb.Member{}), rec.RootSeq
+	return parseThreadKey(it.Key())
+}
+
+// SearchThread returns a thread that [View.LastThread] has found. It checks no
+// permissions.
+func (v *View) SearchThread(thread uint64) SearchRoom {
+	rec := v.room(thread)
+	return SearchRoom{ID: thread, First: max(rec.GetFirstSeq(), 1), Last: rec.GetLastSeq()}
 }
 
 // MessageRecord is a message as it is stored.

@@ -35,14 +35,15 @@ const (
 	maxSliceHashes = 1024
 	anyWord        = "*"
 
-	// blocksPerStep is the work of one call of IndexWords: about 5 ms.
-	blocksPerStep = 16
+	// messagesPerStep is the work of one call of IndexWords: about 5 ms.
+	messagesPerStep = 16 * BlockSize
 )
 
 // WordRules say by which hashes a search finds a message. They need Unicode
 // tables, which this package must not use.
 type WordRules interface {
-	// Version differs between rules that give a message different hashes.
+	// Version differs between rules that give a message different hashes. It is
+	// not empty.
 	Version() string
 	// AppendHashes appends the hashes of a message. They may repeat.
 	AppendHashes(hashes []uint32, m *MessageRecord) []uint32
@@ -53,9 +54,14 @@ type WordRules interface {
 func IsDerived(k []byte) bool { return len(k) > 0 && k[0] == keyWords }
 
 // block identifies BlockSize messages of a room. Block 0 begins with message 1.
-type block struct{ room, number uint64 }
+// With ofReplies, it is a reply block, which has the replies to these messages
+// instead; see message_replywords.go.
+type block struct {
+	room, number uint64
+	ofReplies    bool
+}
 
-func blockOf(room, seq uint64) block { return block{room, (seq - 1) / BlockSize} }
+func blockOf(room, seq uint64) block { return block{room: room, number: (seq - 1) / BlockSize} }
 
 func (b block) first() uint64 { return b.number*BlockSize + 1 }
 func (b block) last() uint64  { return (b.number + 1) * BlockSize }
@@ -84,6 +90,10 @@ func (x Indexer) betweenCommits(write func() error) error {
 type wordIndex struct {
 	isDone atomic.Bool // no block has become pending since the start of the last round
 	next   []byte      // the pending key at which IndexWords continues; nil between rounds
+
+	// version is the WordRules.Version of the records, or empty if they cannot
+	// be trusted. IndexWords changes it only between commits.
+	version string
 }
 
 // touchBlocks notes the blocks whose messages a change writes or deletes.
@@ -104,22 +114,12 @@ func (b *Batch) touchBlocks(c change) {
 	}
 }
 
-// invalidateWords deletes the records of the complete blocks that the batch
-// changes, and marks these blocks as pending. It reports whether there are any.
+// invalidateWords deletes the records that the batch makes stale, and marks
+// their blocks as pending. It reports whether there are any.
 func (b *Batch) invalidateWords() (found bool, err error) {
-	slices.SortFunc(b.touched, func(x, y block) int {
-		return cmp.Or(cmp.Compare(x.room, y.room), cmp.Compare(x.number, y.number))
-	})
-
 	r := reader{store: b.state.db, cache: b.state.cache}
-	var room fsmpb.Room
-	for _, t := range slices.Compact(b.touched) {
-		room.Reset()
-		if r.get(r.lookupRoomKey(t.room), &room) && room.LastSeq < t.last() {
-			continue
-		}
-
-		found = true
+	stale := r.staleBlocks(b.touched)
+	for _, t := range stale {
 		if r.has(wordsKey(0, t)) {
 			for slice := range byte(wordSlices) {
 				err = errors.Join(err, b.pebbleBatch.Delete(wordsKey(slice, t), nil))
@@ -128,13 +128,75 @@ func (b *Batch) invalidateWords() (found bool, err error) {
 		changedAt := binary.AppendUvarint(nil, b.meta.Index)
 		err = errors.Join(err, b.pebbleBatch.Set(pendingWordsKey(t), changedAt, nil))
 	}
-	return found, errors.Join(r.err, err)
+	return len(stale) > 0, errors.Join(r.err, err)
+}
+
+// staleBlocks returns the blocks that need new records after a change of
+// messages in the touched blocks.
+func (r *reader) staleBlocks(touched []block) []block {
+	var ofMessages, ofReplies []block
+	var room fsmpb.Room
+	for _, t := range distinctBlocks(touched) {
+		room.Reset()
+		if !r.get(r.lookupRoomKey(t.room), &room) || room.LastSeq >= t.last() {
+			ofMessages = append(ofMessages, t)
+		}
+
+		// Only a long thread has further blocks, and its reply block records
+		// only that it exists.
+		if room.Kind == Thread && (t.number == 0 || room.DeleteTimeMs != 0) {
+			ofReplies = append(ofReplies, replyBlockOf(room.Parent, room.RootSeq))
+		}
+	}
+	return append(ofMessages, distinctBlocks(ofReplies)...)
+}
+
+// distinctBlocks sorts blocks of one kind in place, and removes duplicates.
+func distinctBlocks(blocks []block) []block {
+	slices.SortFunc(blocks, func(x, y block) int {
+		return cmp.Or(cmp.Compare(x.room, y.room), cmp.Compare(x.number, y.number))
+	})
+	return slices.Compact(blocks)
+}
+
+// wordsStamp returns the value of the version record after a log index.
+//
+// An older version of this package changes replies without deleting the records
+// of their reply block. It may run during a rollback, or pass on a snapshot. So
+// each batch confirms the records with its log index, which that version does
+// not do.
+func wordsStamp(version string, index uint64) []byte { return appendNumbers([]byte(version), index) }
+
+// stampWords confirms that the word records are still right after the batch.
+func (b *Batch) stampWords() error {
+	version := b.state.words.version
+	if version == "" {
+		return nil
+	}
+	return b.pebbleBatch.Set(wordsVersionKey(), wordsStamp(version, b.meta.Index), nil)
+}
+
+// readWordsVersion trusts the stored word records if the last batch has
+// confirmed them.
+func (s *State) readWordsVersion() error {
+	r := reader{store: s.db}
+	r.readValue(wordsVersionKey(), func(stamp []byte) error {
+		if version, ok := bytes.CutSuffix(stamp, wordsStamp("", s.meta.Index)); ok {
+			s.words.version = string(version)
+		}
+		return nil
+	})
+	return r.err
 }
 
 // IndexWords writes the word records of a few pending blocks, and reports
-// whether more may be pending. Unlike most methods, it may be called while a
-// batch is applied, but not concurrently with itself. After an error, it
-// continues with other blocks, and retries in the next round.
+// whether its round through these blocks continues. A round visits each block
+// once, so a pause between rounds limits the work for a block that changes all
+// the time.
+//
+// Unlike most methods, IndexWords may be called while a batch is applied, but
+// not concurrently with itself. After an error, it continues with other blocks,
+// and retries in the next round.
 func (s *State) IndexWords(x Indexer) (more bool, err error) {
 	w := &s.words
 	if w.next == nil {
@@ -156,41 +218,49 @@ func (s *State) IndexWords(x Indexer) (more bool, err error) {
 	v.scan(lower, prefixEnd(pendingWordsPrefix()), func(k, changedAt []byte) bool {
 		pending := parsePendingWordsKey(k)
 		w.next = keyAfter(bytes.Clone(k))
-		records := v.hashBlock(pending, x.Rules)
+		records, messages := v.hashBlock(pending, x.Rules)
 		if v.err == nil {
 			err = x.betweenCommits(func() error { return s.writeWords(pending, changedAt, records) })
 		}
-		count++
-		return count < blocksPerStep && err == nil
+		count += max(messages, BlockSize)
+		return count < messagesPerStep && err == nil
 	})
 
 	err = errors.Join(err, v.err, snapshot.Close())
 	if err != nil {
 		w.isDone.Store(false)
 	}
-	return w.next != nil || !w.isDone.Load(), err
+	return w.next != nil, err
 }
 
-// hashBlock returns the values of the word records of a block. It returns none
-// if messages of the block have been removed, because no search would use them.
-func (v *View) hashBlock(b block, rules WordRules) (records [][]byte) {
+// hashBlock returns the values of the word records of a block, and the number of
+// messages that it has read. It returns no records if messages of the block
+// have been removed, because no search would use them.
+func (v *View) hashBlock(b block, rules WordRules) (records [][]byte, count int) {
 	defer func() {
 		if p := recover(); p != nil { // the snapshot must be closed, or no purge would end
 			v.setError(pendingWordsKey(b), fmt.Errorf("hashing the words panicked: %v", p))
 		}
 	}()
 
+	if b.ofReplies {
+		return v.hashReplies(b, rules)
+	}
+
 	var hashes []uint32
-	count := 0
 	v.MessageRecords(b.room, b.first(), b.last(), func(_ uint64, m *MessageRecord, _ int) bool {
 		hashes = rules.AppendHashes(hashes, m)
 		count++
 		return true
 	})
 	if count < BlockSize {
-		return nil
+		return nil, count
 	}
+	return encodeHashes(hashes), count
+}
 
+// encodeHashes returns a record for each slice. It overwrites the hashes.
+func encodeHashes(hashes []uint32) (records [][]byte) {
 	for i := range hashes {
 		hashes[i] %= wordSlices << 16
 	}
@@ -235,34 +305,38 @@ func (r *reader) hasValue(k []byte, want string) (equal bool) {
 	return equal
 }
 
-// adoptRules makes all complete blocks pending, unless the records already
-// follow the given rules. They do not after a restore or an upgrade, or in a
-// snapshot from a node of another version. The version is written last, so a
-// crash repeats the work.
+// adoptRules makes all complete blocks and all reply blocks pending, unless the
+// records already follow the given rules. They do not after a restore or an
+// upgrade, or in a snapshot from a node of another version. The version is
+// written last, so a crash repeats the work.
 func (s *State) adoptRules(x Indexer) (err error) {
 	version := x.Rules.Version()
-	r := reader{store: s.db, stopped: x.Stopped}
-	versionKey := wordsVersionKey()
-	if r.hasValue(versionKey, version) || r.err != nil {
-		return r.err
+	if s.words.version == version {
+		return nil
 	}
 
-	set := func(k, value []byte) error {
-		return x.betweenCommits(func() error { return s.db.Set(k, value, pebble.NoSync) })
+	markPending := func(b block) error { // no batch writes an empty value
+		return x.betweenCommits(func() error { return s.db.Set(pendingWordsKey(b), nil, pebble.NoSync) })
 	}
 	if err := x.betweenCommits(func() error { // the scan below sees the blocks of all earlier marks
+		s.words.version = ""
 		return s.db.DeleteRange(kindPrefix(keyWords), kindEnd(keyWords), pebble.NoSync)
 	}); err != nil {
 		return err
 	}
 
+	r := reader{store: s.db, stopped: x.Stopped}
 	var room fsmpb.Room
 	r.scanPrefix(kindPrefix(keyRoom), func(k, value []byte) bool {
 		room.Reset()
 		r.decode(k, value, &room)
+		if room.Kind == Thread && room.DeleteTimeMs == 0 {
+			err = markPending(replyBlockOf(room.Parent, room.RootSeq))
+		}
+
 		first := blockOf(parseIDKey(k), firstSeq(&room))
 		for b := first; b.last() <= room.LastSeq && err == nil && r.canRead(); b.number++ {
-			err = set(pendingWordsKey(b), nil) // no batch writes an empty value
+			err = markPending(b)
 		}
 		return err == nil
 	})
@@ -270,13 +344,16 @@ func (s *State) adoptRules(x Indexer) (err error) {
 		return err
 	}
 
-	return set(versionKey, []byte(version))
+	return x.betweenCommits(func() error {
+		s.words.version = version
+		return s.db.Set(wordsVersionKey(), wordsStamp(version, s.meta.Index), pebble.NoSync)
+	})
 }
 
 // HasWords reports whether the word records of the view follow the given rules.
-// If not, [View.SkipBlocks] must not be called.
+// If not, [View.SkipBlocks] and [View.SkipThreads] must not be called.
 func (v *View) HasWords(rules WordRules) bool {
-	return v.hasValue(wordsVersionKey(), rules.Version())
+	return v.hasValue(wordsVersionKey(), string(wordsStamp(rules.Version(), v.meta.Index)))
 }
 
 // SkipBlocks skips the blocks of a room in which no message has all hashes,
@@ -285,31 +362,68 @@ func (v *View) HasWords(rules WordRules) bool {
 // that begin at first or later, and checks no permissions. The rarest hash
 // should come first.
 func (v *View) SkipBlocks(room, first, last uint64, hashes []uint32) (next uint64, reads int) {
-	lowest := blockOf(room, first+BlockSize-1).number
-	iterators := make([]*seqIterator, len(hashes))
-	defer func() {
-		for _, it := range iterators {
-			it.close()
-		}
-	}()
+	filter := v.newBlockFilter(first, hashes)
+	defer filter.close()
 
-	isAbsent := func(b block) bool {
-		for i, hash := range hashes {
-			if iterators[i] == nil {
-				iterators[i] = v.newSeqIterator(wordsPrefix(sliceOf(hash), room), lowest, b.number, true)
-			}
-			reads++
-			if record, ok := iterators[i].seek(b.number); !ok || !hasHash(record, hash) {
-				return ok
-			}
+	for filter.covers(last) {
+		b := blockOf(room, last)
+		if _, isRuledOut := filter.check(b); !isRuledOut {
+			break
 		}
-		return false
+		last = b.first() - 1
 	}
+	return last, filter.reads
+}
 
-	for last > lowest*BlockSize && isAbsent(blockOf(room, last)) {
-		last = blockOf(room, last).first() - 1
+// blockFilter compares the hashes of a query with the records of the blocks, or
+// of the reply blocks, of one room. The blocks must be checked in descending
+// order.
+type blockFilter struct {
+	view      *View
+	lowest    uint64 // number of the lowest block
+	hashes    []uint32
+	iterators []*seqIterator // for each hash; nil until it is needed
+	reads     int
+}
+
+// newBlockFilter returns a filter for the blocks that begin at the message first
+// or later.
+func (v *View) newBlockFilter(first uint64, hashes []uint32) *blockFilter {
+	return &blockFilter{
+		view:      v,
+		lowest:    blockOf(0, first+BlockSize-1).number,
+		hashes:    hashes,
+		iterators: make([]*seqIterator, len(hashes)),
 	}
-	return last, reads
+}
+
+// covers reports whether the filter may check the block of a message.
+func (f *blockFilter) covers(seq uint64) bool { return seq > f.lowest*BlockSize }
+
+// check reports whether a block has records that lack one of the hashes. For a
+// reply block, it then also returns the threads that these records omit.
+func (f *blockFilter) check(b block) (omitted threadSet, isRuledOut bool) {
+	for i, hash := range f.hashes {
+		if f.iterators[i] == nil {
+			f.iterators[i] = f.view.newSeqIterator(wordsPrefix(sliceOf(hash), b), f.lowest, b.number, true)
+		}
+
+		f.reads++
+		record, ok := f.iterators[i].seek(b.number)
+		if ok && b.ofReplies {
+			omitted, record, ok = cutThreadSet(record)
+		}
+		if !ok || !hasHash(record, hash) {
+			return omitted, ok
+		}
+	}
+	return 0, false
+}
+
+func (f *blockFilter) close() {
+	for _, it := range f.iterators {
+		it.close()
+	}
 }
 
 // hasHash reports whether a record, which is a sorted list of 16-bit numbers,

@@ -33,7 +33,7 @@ func TestTrimRoom_WordRecords(t *testing.T) {
 	indexedBlocks := func() (numbers []uint64) {
 		v := h.newView()
 		for number := range uint64(blocks) {
-			if v.has(wordsKey(sliceOf(1), block{room, number})) {
+			if v.has(wordsKey(sliceOf(1), block{room: room, number: number})) {
 				numbers = append(numbers, number)
 			}
 		}

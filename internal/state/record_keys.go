@@ -174,17 +174,30 @@ func importUserPrefix(skeletonHash [sha256.Size]byte) []byte {
 // hashes, or one of these kinds.
 const (
 	wordsPending = wordSlices     // the block waits for its records; the value is the log index of its last change
-	wordsVersion = wordSlices + 1 // the value is the WordRules.Version of all records
+	wordsVersion = wordSlices + 1 // the value is the wordsStamp of all records
 )
 
-func wordsKey(slice byte, b block) []byte        { return appendNumbers(wordsPrefix(slice, b.room), b.number) }
-func wordsPrefix(slice byte, room uint64) []byte { return appendNumbers([]byte{keyWords, slice}, room) }
+// repliesBit is set in the room ID of the keys of a reply block. A version
+// without reply blocks thus takes them for blocks of a room without messages.
+const repliesBit = 1 << 63
+
+func wordsKey(slice byte, b block) []byte { return appendNumbers(wordsPrefix(slice, b), b.number) }
+
+// wordsPrefix is the prefix of all blocks that differ from b only in their
+// number.
+func wordsPrefix(slice byte, b block) []byte {
+	if b.ofReplies {
+		b.room |= repliesBit
+	}
+	return appendNumbers([]byte{keyWords, slice}, b.room)
+}
 
 func pendingWordsKey(b block) []byte { return wordsKey(wordsPending, b) }
 func pendingWordsPrefix() []byte     { return []byte{keyWords, wordsPending} }
 
 func parsePendingWordsKey(k []byte) block {
-	return block{room: keyNumber(k[1:], 0), number: lastNumber(k)}
+	room := keyNumber(k[1:], 0)
+	return block{room: room &^ repliesBit, number: lastNumber(k), ofReplies: room&repliesBit != 0}
 }
 
 func wordsVersionKey() []byte { return []byte{keyWords, wordsVersion} }

@@ -92,6 +92,9 @@ func Open(db *pebble.DB, maxLevel uint32) (_ *State, err error) {
 		names:            newNameCaches(),
 		importFilter:     importFilter{size: importFilterWords},
 	}
+	if err := s.readWordsVersion(); err != nil {
+		return nil, err
+	}
 	return s, s.readBackupWindow()
 }
 

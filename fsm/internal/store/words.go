@@ -13,7 +13,8 @@ import (
 )
 
 const (
-	// indexInterval is how often IndexWords looks for new work.
+	// indexInterval is how often IndexWords begins a round through the pending
+	// blocks. A longer round is followed by the next one at once.
 	indexInterval = 10 * time.Second
 
 	// After each step, IndexWords pauses for so many times its duration. It
@@ -29,19 +30,25 @@ const (
 func (f *FSM) IndexWords(ctx context.Context, rules state.WordRules, isDiskLow func() bool) {
 	indexer := state.Indexer{Rules: rules, Commits: f.commits, Stopped: ctx.Err}
 	applied := f.Applied()
+	var nextRound time.Time
+	more := false
 
 	for pause := time.Second; wait.Sleep(ctx, pause); applied = f.Applied() {
 		start := time.Now()
+		if !more {
+			nextRound = start.Add(indexInterval)
+		}
+
 		// The store of a node without a cluster stays empty.
 		canIndex := f.Err() == nil && !isDiskLow() && f.Applied() != 0
-		more := false
+		more = false
 		if canIndex {
 			more = f.indexStep(indexer)
 		}
 
 		switch {
 		case !more:
-			pause = indexInterval
+			pause = max(0, time.Until(nextRound))
 		case applied != f.Applied():
 			pause = min(busyPause*time.Since(start), indexInterval)
 		default:

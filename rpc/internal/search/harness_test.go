@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"math"
+	"slices"
 	"sync"
 	"testing"
 
@@ -47,13 +48,24 @@ func newTestState(t testing.TB) *testState {
 	s := &testState{t: t, db: db, state: must.Get(state.Open(db, state.CurrentLevel))}
 	s.apply(state.Actor{}, &state.FormCluster{ClusterId: "c"})
 	for _, name := range userNames {
-		account := s.apply(state.Actor{}, &state.RegisterAccount{Name: name, PasswordHash: "none"}).Account
-		hash := sha256.Sum256([]byte(name))
-		session := s.apply(state.Actor{}, &state.CreateSession{Account: account, TokenHash: hash[:], PasswordVersion: 1}).Session
-		s.users = append(s.users, state.Actor{Account: account, Session: session})
+		s.users = append(s.users, s.addUser(name))
 	}
 	s.lobby = s.createRoom("lobby")
 	return s
+}
+
+func (s *testState) addUser(name string) state.Actor {
+	account := s.apply(state.Actor{}, &state.RegisterAccount{Name: name, PasswordHash: "none"}).Account
+	hash := sha256.Sum256([]byte(name))
+	session := s.apply(state.Actor{}, &state.CreateSession{Account: account, TokenHash: hash[:], PasswordVersion: 1}).Session
+	return state.Actor{Account: account, Session: session}
+}
+
+// mustApply applies a command that must not be rejected.
+func (s *testState) mustApply(a state.Actor, payload proto.Message) *state.Result {
+	r := s.apply(a, payload)
+	must.Do(state.Err(r))
+	return r
 }
 
 // apply applies commands in one entry, and returns the first result. They may
@@ -89,9 +101,48 @@ func (s *testState) send(room uint64, n int, text string) {
 	}
 }
 
+// reply sends a text n times to the thread of a message as alice, and returns
+// the thread.
+func (s *testState) reply(room, root uint64, n int, text string) (thread uint64) {
+	send := &state.SendMessage{Target: state.ToRoom(room), ThreadRoot: root, Text: text}
+	r := s.apply(s.users[0], slices.Repeat([]proto.Message{send}, n)...)
+	must.Do(state.Err(r))
+	return r.Room
+}
+
+// derivedRecords returns the word records, with their marks and their version.
+func (s *testState) derivedRecords() map[string]string {
+	records := map[string]string{}
+	it := must.Get(s.db.NewIter(nil))
+	for ok := it.First(); ok; ok = it.Next() {
+		if state.IsDerived(it.Key()) {
+			records[string(it.Key())] = string(it.Value())
+		}
+	}
+	must.Do(it.Close())
+	return records
+}
+
+// rollBack makes changes as a version that knows none of the derived records,
+// and then restarts.
+func (s *testState) rollBack(change func()) {
+	before := s.derivedRecords()
+	change()
+
+	for k := range s.derivedRecords() {
+		must.Do(s.db.Delete([]byte(k), pebble.NoSync))
+	}
+	for k, value := range before {
+		must.Do(s.db.Set([]byte(k), []byte(value), pebble.NoSync))
+	}
+	s.restart()
+}
+
 // index writes the word records of all pending blocks.
 func (s *testState) index(rules state.WordRules) {
-	for s.indexStep(s.t.Context(), rules) {
+	for range 2 { // the first round may have begun earlier
+		for s.indexStep(s.t.Context(), rules) {
+		}
 	}
 }
 

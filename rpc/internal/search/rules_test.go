@@ -40,11 +40,9 @@ func (s *testState) search(words string) searchResult {
 
 // wordBytes returns the size of all word records of blocks.
 func (s *testState) wordBytes() (bytes int) {
-	it := must.Get(s.db.NewIter(nil))
-	defer it.Close()
-	for ok := it.First(); ok; ok = it.Next() {
-		if state.IsDerived(it.Key()) && len(it.Key()) > 2 {
-			bytes += len(it.Key()) + len(it.Value())
+	for k, value := range s.derivedRecords() {
+		if len(k) > 2 {
+			bytes += len(k) + len(value)
 		}
 	}
 	return bytes

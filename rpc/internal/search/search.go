@@ -18,8 +18,9 @@ import (
 // A search counts its work in units. One unit is the work to compare one short
 // message with the query.
 const (
-	// pageBudget is the work for one page. Each room adds roomBudget, because
-	// each page has to repeat the first step in each room.
+	// pageBudget is the work for one page. Each page has to repeat the first
+	// steps in each room, one for its messages and one for its threads. So each
+	// of these steps adds roomBudget.
 	pageBudget = 20_000
 	roomBudget = 32
 
@@ -133,7 +134,7 @@ func ReadPage(v *state.View, q Query, from Cursor, yield func(state.Message) boo
 		}
 	}
 
-	s.budget = pageBudget + roomBudget*len(rooms)
+	s.budget = pageBudget + roomBudget*len(s.steps)
 	s.extensions = maxExtensions
 	for len(s.steps) > 0 && v.Err() == nil {
 		s.extendBudget()
@@ -197,31 +198,59 @@ func (s *pageSearch) addRoom(room state.SearchRoom) {
 	}
 
 	s.addMessages(source{SearchRoom: room}, last, firstStepSize)
-	s.addThreads(room, last)
+	s.addThreads(room, state.Roots{First: last + 1, Last: last}, minSkip)
 }
 
 // addThreads adds a step for the threads whose root messages have sequence
-// numbers up to lastRoot. The step reads the newest of these threads, and adds
-// the step for the remaining threads.
-func (s *pageSearch) addThreads(room state.SearchRoom, lastRoot uint64) {
-	s.budget -= 3 * lookupCost
-	thread, root := s.view.LastThread(room, lastRoot)
+// numbers up to next.Last. The step skips the threads of up to skip messages,
+// or else reads the newest thread. It then adds the step for the remaining
+// threads. An earlier step has found that the threads in next must be read.
+func (s *pageSearch) addThreads(room state.SearchRoom, next state.Roots, skip uint64) {
+	s.budget -= 2 * lookupCost
+	root, thread := s.view.LastThread(room, next.Last)
 	if root == 0 {
 		return
 	}
 
 	p, _ := s.view.SentAt(room.ID, root)
-	key := SortKey{p, room.ID, root, thread.Last}
+	key := SortKey{p, room.ID, root, math.MaxUint64}
 	if key.compare(s.from) > 0 { // the previous page has ended in this thread
-		key.Reply = min(key.Reply, s.from.Reply)
+		key.Reply = s.from.Reply
 	}
 
 	heap.Push(&s.steps, step{key, func() {
-		if key.Reply >= thread.First {
-			s.readMessages(source{thread, key}, key.Reply, state.BlockSize)
+		if root < next.First {
+			next = s.skipThreads(room, root, skip)
 		}
-		s.addThreads(room, root-1)
+		if root <= next.Last {
+			s.readThread(thread, key)
+			next.Last = root - 1
+		}
+		s.addThreads(room, next, min(4*skip, maxSkip))
 	}})
+}
+
+// skipThreads skips the threads that cannot match, for up to count root messages
+// from last downwards. It returns the roots of the next threads to read.
+func (s *pageSearch) skipThreads(room state.SearchRoom, last, count uint64) state.Roots {
+	if len(s.hashes) == 0 {
+		return state.Roots{First: room.FirstRoot, Last: last}
+	}
+
+	// As in skipBlocks, a block with hidden threads is never skipped.
+	first := max(room.FirstRoot, last+1-min(count, last))
+	next, reads := s.view.SkipThreads(room.ID, first, last, s.hashes)
+	s.budget -= lookupCost + reads
+	return next
+}
+
+// readThread begins to read the replies whose keys are at most from.
+func (s *pageSearch) readThread(id uint64, from SortKey) {
+	s.budget -= lookupCost
+	thread := s.view.SearchThread(id)
+	if last := min(thread.Last, from.Reply); last >= thread.First {
+		s.readMessages(source{thread, from}, last, state.BlockSize)
+	}
 }
 
 // source is a room or a thread whose messages a search reads.

@@ -24,7 +24,7 @@ type randomChat struct {
 	*rand.Rand
 	rooms   []uint64
 	lastSeq map[uint64]uint64 // of rooms and threads
-	edited  string            // a word of the last edit
+	edited  string            // a word of a recent edit or reply
 }
 
 // word returns some frequent words and many rare ones.
@@ -34,7 +34,7 @@ func (c *randomChat) change() {
 	user := c.users[c.IntN(3)]
 	name := userNames[c.IntN(3)]
 	room := c.rooms[c.IntN(1+c.IntN(len(c.rooms)))]
-	if c.IntN(8) == 0 {
+	if c.IntN(4) == 0 {
 		room = slices.Sorted(maps.Keys(c.lastSeq))[c.IntN(len(c.lastSeq))]
 	}
 	seq := 1 + c.Uint64N(c.lastSeq[room]+1)
@@ -67,6 +67,15 @@ func (c *randomChat) change() {
 		send.ThreadRoot = 1 + seq/40*40
 	case n < 115:
 		send.Target = state.ToUser(name)
+	case n < 122:
+		send.ThreadRoot = seq
+	case n < 142: // this thread becomes long
+		send.Target = state.ToRoom(c.lobby)
+		send.ThreadRoot = 2
+		send.Text = fmt.Sprint("reply", c.Uint32())
+		c.edited = send.Text
+	case n < 143:
+		c.replyAndErase(room, seq, word)
 	}
 
 	r := c.apply(user, payload)
@@ -78,6 +87,22 @@ func (c *randomChat) change() {
 	} else if _, isEdit := payload.(*state.UpdateMessage); isEdit {
 		c.edited = word
 	}
+}
+
+// replyAndErase lets a new user reply to a message, and erases this user.
+func (c *randomChat) replyAndErase(room, root uint64, text string) {
+	name := fmt.Sprint("spammer", c.state.Applied())
+	spammer := c.addUser(name)
+	c.apply(spammer, &state.JoinRoom{Room: room})
+	r := c.apply(spammer, &state.SendMessage{Target: state.ToRoom(room), ThreadRoot: root, Text: text})
+	if state.Err(r) != nil {
+		return
+	}
+
+	c.lastSeq[r.Room] = r.Seq
+	c.edited = text
+	c.mustApply(state.Actor{}, &state.AdminDeleteAccount{Name: name, Erase: true})
+	c.mustApply(state.Actor{}, &state.EraseMessages{Account: spammer.Account, Room: r.Room, Seqs: []uint64{r.Seq}})
 }
 
 func (c *randomChat) newRandomQuery(v *state.View) (q Query, words, sender string) {
@@ -130,7 +155,8 @@ func (c *randomChat) scanAll(v *state.View, q Query, words, sender string) []mes
 }
 
 // indexSome writes some word records, as a node would between the changes: a
-// few or all, while messages change, before a restart, or by other rules.
+// few or all, while messages change, before a restart or a rollback, or by
+// other rules.
 func (c *randomChat) indexSome() {
 	switch n := c.IntN(20); {
 	case n < 6:
@@ -150,12 +176,20 @@ func (c *randomChat) indexSome() {
 		c.restart()
 		c.indexStep(c.t.Context(), otherRules{})
 		c.restart()
+	case n < 17:
+		c.index(new(Rules))
+		c.rollBack(func() {
+			for range 20 {
+				c.change()
+			}
+		})
 	}
 }
 
 // TestSearch: random searches have the results of a full scan, at any stage of
 // indexing. Between them, users edit, delete and hide messages, reply in
-// threads, block and ban each other, and hide histories, and messages expire.
+// threads, block and ban each other, hide histories and are erased, and
+// messages expire.
 func TestSearch(t *testing.T) {
 	randomized.Run(t, randomized.Seeds{Count: heavy.Choose(2, 16)}, func(t *testing.T, seed uint64) {
 		s := newTestState(t)
@@ -271,6 +305,7 @@ func TestSearch_HiddenHistory(t *testing.T) {
 	s.apply(s.users[1], &state.JoinRoom{Room: room})
 	thread := s.apply(s.users[0], &state.SendMessage{Target: state.ToRoom(room), ThreadRoot: 1, Text: "secret"}).Room
 	s.send(room, 2*state.BlockSize, "public")
+	s.reply(room, 2, 1, "public")
 	s.index(new(Rules))
 
 	v := s.openView()
