@@ -15,6 +15,9 @@ type SearchRoom struct {
 	ID          uint64
 	First, Last uint64 // numbers of messages; there are none if First > Last
 	FirstRoot   uint64 // first message whose thread is readable; it may have expired
+
+	importedSeq uint64 // last imported message
+	activeUntil uint64 // log index of the last event, or of the archiving if that is earlier
 }
 
 func newSearchRoom(id uint64, rec *fsmpb.Room, m *fsmpb.Member) SearchRoom {
@@ -22,7 +25,26 @@ func newSearchRoom(id uint64, rec *fsmpb.Room, m *fsmpb.Member) SearchRoom {
 	if rec.Rules.GetHideHistory() {
 		r.FirstRoot = m.JoinedSeq + 1
 	}
+
+	r.importedSeq = rec.ImportedSeq
+	r.activeUntil = rec.LastIndex
+	if m.Archived {
+		r.activeUntil = min(rec.LastIndex, m.ArchiveIndex)
+	}
 	return r
+}
+
+// FirstRecent returns the number of the first message that can be recent. From
+// there on, a message is recent if its log index is at least since.
+//
+// Imports and the messages of blocked accounts do not make a room active, so
+// [View.RecentRooms] cannot find them. Therefore no imported message is recent,
+// nor any message in a room that was archived earlier.
+func (r SearchRoom) FirstRecent(since uint64) uint64 {
+	if r.activeUntil < since {
+		return r.Last + 1
+	}
+	return r.importedSeq + 1
 }
 
 // SearchRoom returns a room or thread that an account can read. For others it
@@ -59,6 +81,68 @@ func (v *View) SearchRooms(account, first, last uint64, limit int) (rooms []Sear
 		reached = last
 	}
 	return rooms, reached
+}
+
+// StartOfLastRooms returns the ID at which the last count memberships of an
+// account begin, among those with IDs up to last. It returns 1 if there are no
+// memberships before them. Memberships that have ended count too.
+func (v *View) StartOfLastRooms(account, last uint64, count int) uint64 {
+	it := v.newSeqIterator(memberPrefix(account), 1, last, true)
+	defer it.close()
+
+	for ; it.value != nil; it.move(it.iter.Prev) {
+		if count == 0 {
+			return it.seq + 1
+		}
+		count--
+	}
+	return 1
+}
+
+// RecentRooms returns the rooms in which an account may have recent messages;
+// see [SearchRoom.FirstRecent]. A message makes its room active, so these rooms
+// are active, or were archived at the log index since or later. It examines at
+// most limit archived rooms. reached is the value of since for which the result
+// is complete.
+func (v *View) RecentRooms(account, since uint64, limit int) (rooms []SearchRoom, reached uint64) {
+	archived, reached := v.lastArchived(account, since, limit)
+	for _, id := range append(v.activeRoomIDs(account), archived...) {
+		rec, m, rejection := v.membership(account, id)
+		if rejection != nil {
+			continue
+		}
+		if room := newSearchRoom(id, rec, m); room.FirstRecent(reached) <= room.Last {
+			rooms = append(rooms, room)
+		}
+	}
+	return rooms, reached
+}
+
+// eventsPerArchiving is the number of an account's events that lastArchived may
+// read for each room of its limit.
+const eventsPerArchiving = 10
+
+// lastArchived returns up to limit rooms that an account has archived at the
+// log index since or later, the latest first. reached is the log index from
+// which on the result is complete.
+func (v *View) lastArchived(account, since uint64, limit int) (rooms []uint64, reached uint64) {
+	lower := accountEventKey(account, cursor.At(since, 0))
+	it := v.newRangeIterator(lower, prefixEnd(accountEventPrefix(account)), true)
+	defer it.close()
+
+	var event fsmpb.AccountEvent
+	for count := 0; it.value != nil; count++ {
+		if len(rooms) == limit || count == eventsPerArchiving*limit {
+			return rooms, parseEventKey(it.iter.Key()).Index + 1
+		}
+
+		event.Reset()
+		if v.decode(it.iter.Key(), it.value, &event) && event.GetArchived() != 0 {
+			rooms = append(rooms, event.GetArchived())
+		}
+		it.move(it.iter.Prev)
+	}
+	return rooms, since
 }
 
 // LastThread returns the last readable thread of a room whose root message has

@@ -16,6 +16,13 @@ func (m *model) checkReaders(h *harness, v *View) {
 		}
 
 		searched, _ := v.SearchRooms(account, 1, math.MaxUint64, math.MaxInt)
+		recent, _ := v.RecentRooms(account, 1, MaxActiveRooms)
+		for _, room := range searched {
+			if got, want := slices.Contains(recent, room), room.FirstRecent(1) <= room.Last; got != want {
+				h.t.Fatalf("RecentRooms has room %d for account %d: %t, want %t", room.ID, account, got, want)
+			}
+		}
+
 		for id, room := range m.rooms {
 			check := func(method string, got, want bool) {
 				if got != want {

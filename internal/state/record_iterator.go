@@ -20,16 +20,26 @@ type seqIterator struct {
 // newSeqIterator returns an iterator for the numbers from first to last. The
 // caller closes it before the view.
 func (v *View) newSeqIterator(prefix []byte, first, last uint64, descending bool) *seqIterator {
-	s := &seqIterator{reader: &v.reader, descending: descending}
-	if first > last || v.err != nil {
-		return s
+	if first > last {
+		return &seqIterator{reader: &v.reader}
 	}
 
 	lower := appendNumbers(slices.Clone(prefix), first)
 	upper := appendNumbers(prefix, last)
+	return v.newRangeIterator(lower, keyAfter(upper), descending)
+}
+
+// newRangeIterator is newSeqIterator for the keys from lower up to, but not
+// including, upper.
+func (v *View) newRangeIterator(lower, upper []byte, descending bool) *seqIterator {
+	s := &seqIterator{reader: &v.reader, descending: descending}
+	if v.err != nil {
+		return s
+	}
+
 	var err error
-	if s.iter, err = v.openIterator(lower, keyAfter(upper)); err != nil {
-		v.setError(prefix, err)
+	if s.iter, err = v.openIterator(lower, upper); err != nil {
+		v.setError(lower, err)
 		return s
 	}
 

@@ -29,7 +29,7 @@ func (s messageService) SearchMessages(
 	ctx context.Context, r *chatpb.SearchMessagesRequest,
 ) (*chatpb.SearchMessagesResponse, error) {
 	p, pageErr := parsePageRequest(r.PageSize, r.PageToken)
-	from, tokenErr := decodeCursor[search.Cursor](p)
+	from, tokenErr := parseSearchToken(p)
 	q, sender, queryErr := s.parseQuery(r)
 	if err := cmp.Or(pageErr, tokenErr, queryErr); err != nil {
 		return nil, err
@@ -38,7 +38,7 @@ func (s messageService) SearchMessages(
 	q.Account = callerFromContext(ctx).Account
 	var err error
 	if r.Target == nil {
-		if q.AllowedRooms, err = s.findAllowedRooms(ctx, q, from); err != nil {
+		if q.AllowedRooms, err = s.findAllowedRooms(ctx, q, &from); err != nil {
 			return nil, err
 		}
 	}
@@ -72,10 +72,18 @@ func (s messageService) SearchMessages(
 			resp.Highlights = append(resp.Highlights, findHighlights(m.Text, q.Terms))
 			return len(resp.Messages) < p.size && pageBytes < maxPageBytes
 		})
-		resp.NextPageToken = encodeCursor(next)
+		resp.NextPageToken = encodePageToken(string(next.Token()))
 		return err
 	})
 	return resp, s.ignoreMissingAccount(ctx, r.Target, err)
+}
+
+func parseSearchToken(p pageRequest) (search.Cursor, error) {
+	from, ok := search.ParseToken([]byte(p.after))
+	if !ok {
+		return search.Cursor{}, errPageToken
+	}
+	return from, nil
 }
 
 func findHighlights(messageText string, terms []text.Term) *chatpb.Highlights {
@@ -123,8 +131,9 @@ func parseTimeBound(field string, t *timestamppb.Timestamp, defaultMS int64) (in
 
 // findAllowedRooms asks the Authorizer about each room that the next page of a
 // search would read, and returns the decisions by room ID. It returns nil if no
-// Authorizer applies to the call.
-func (s *Service) findAllowedRooms(ctx context.Context, q search.Query, from search.Cursor) (map[uint64]bool, error) {
+// Authorizer applies to the call. The page has a later view, so
+// findAllowedRooms fixes the bounds of its rooms in from.
+func (s *Service) findAllowedRooms(ctx context.Context, q search.Query, from *search.Cursor) (map[uint64]bool, error) {
 	visibility := s.newVisibility(ctx)
 	if visibility == nil {
 		return nil, nil
@@ -132,7 +141,7 @@ func (s *Service) findAllowedRooms(ctx context.Context, q search.Query, from sea
 
 	var rooms []state.SearchRoom
 	if err := s.withScanView(ctx, func(v *state.View) (err error) {
-		rooms, _, err = search.ReadRooms(v, q, from)
+		rooms, *from, err = search.ReadRooms(v, q, *from)
 		return err
 	}); err != nil {
 		return nil, err

@@ -37,11 +37,6 @@ const (
 )
 
 const (
-	// groupSize is the number of rooms whose messages are sorted together. An
-	// account can have any number of direct rooms, so a search goes through the
-	// rooms in groups.
-	groupSize = 2000
-
 	// firstStepSize is the number of messages that the first step in a room
 	// reads. Each further step reads twice as many, so that a page reads few
 	// messages beyond its end.
@@ -84,25 +79,15 @@ type Query struct {
 	// work, at most 50 times. That is cheaper than a new page, which has to
 	// find its position in each room. nil means false.
 	MayContinue func() bool
-}
 
-// Cursor is the start of a page. The zero Cursor starts a search. Callers can
-// forge a Cursor, but no value gives access to further messages or removes a
-// limit.
-type Cursor struct {
-	// FirstRoom and LastRoom are the range of room IDs in the current group of
-	// rooms. LastRoom is 0 at the start of a group.
-	FirstRoom, LastRoom uint64
-
-	// Key is the greatest key that the page may contain.
-	Key SortKey
+	testGroupSize int // replaces groupSize unless it is 0
 }
 
 // pageSearch is the state of one call of ReadPage.
 type pageSearch struct {
 	Query
 	view   *state.View
-	from   SortKey
+	from   Cursor
 	hashes []uint32 // of the words and the sender; nil if no block can be skipped
 	yield  func(state.Message) bool
 
@@ -124,7 +109,7 @@ func ReadPage(v *state.View, q Query, from Cursor, yield func(state.Message) boo
 		return Cursor{}, err
 	}
 
-	s := &pageSearch{Query: q, view: v, from: from.Key, yield: yield}
+	s := &pageSearch{Query: q, view: v, from: from, yield: yield}
 	if v.HasWords(new(Rules)) {
 		s.hashes = q.hashes()
 	}
@@ -140,18 +125,17 @@ func ReadPage(v *state.View, q Query, from Cursor, yield func(state.Message) boo
 		s.extendBudget()
 		// All steps with the first key run regardless of the budget, so that
 		// each page makes progress.
-		if s.budget <= 0 && s.steps[0].key.compare(s.from) < 0 {
+		if s.budget <= 0 && s.steps[0].key.compare(s.from.Key) < 0 {
 			break
 		}
 		heap.Pop(&s.steps).(step).run()
 	}
 
-	if len(s.steps) > 0 {
-		next = Cursor{from.FirstRoom, from.LastRoom, s.steps[0].key}
-	} else if from.LastRoom != math.MaxUint64 {
-		next = Cursor{FirstRoom: from.LastRoom + 1}
+	if len(s.steps) == 0 {
+		return from.nextGroup(), v.Err()
 	}
-	return next, v.Err()
+	from.Key = s.steps[0].key
+	return from, v.Err()
 }
 
 // extendBudget gives the page more work if its budget is used up, and it may
@@ -163,31 +147,25 @@ func (s *pageSearch) extendBudget() {
 	}
 }
 
-// ReadRooms returns the rooms that [ReadPage] would search from the cursor c
-// on. It also returns that cursor with all its fields set.
-func ReadRooms(v *state.View, q Query, c Cursor) (rooms []state.SearchRoom, _ Cursor, err error) {
-	// The limit has a margin, because the account can join further rooms of the
-	// group between two pages.
-	limit := groupSize + groupSize/10
-	if c.LastRoom == 0 {
-		limit = groupSize
-		c.LastRoom = math.MaxUint64
-		c.Key = SortKey{Position: state.Position{Index: math.MaxUint64}}
+// addStep adds a step, unless a later group has its messages.
+func (s *pageSearch) addStep(next step) {
+	if !s.from.isRecent() || next.key.Position.Index >= s.from.Since {
+		heap.Push(&s.steps, next)
 	}
-
-	if q.Room != 0 {
-		room, err := v.SearchRoom(q.Account, q.Room)
-		return []state.SearchRoom{room}, Cursor{LastRoom: math.MaxUint64, Key: c.Key}, err
-	}
-	rooms, c.LastRoom = v.SearchRooms(q.Account, c.FirstRoom, c.LastRoom, limit)
-	return rooms, c, v.Err()
 }
 
 // addRoom adds the first steps for the messages and for the threads of a room.
 func (s *pageSearch) addRoom(room state.SearchRoom) {
+	firstRecent := room.FirstRecent(s.from.Since)
+	if s.from.isRecent() {
+		room.First = max(room.First, firstRecent)
+		room.FirstRoot = max(room.FirstRoot, firstRecent)
+	}
+
 	isTooNew := func(seq uint64) bool {
 		p, timeMS := s.view.SentAt(room.ID, seq)
-		return timeMS >= s.EndMS || SortKey{p, room.ID, seq, 0}.compare(s.from) > 0
+		wasSearched := s.from.isAfterRecent() && seq >= firstRecent && p.Index >= s.from.Since
+		return wasSearched || timeMS >= s.EndMS || SortKey{p, room.ID, seq, 0}.compare(s.from.Key) > 0
 	}
 	last := room.Last
 	if last >= room.FirstRoot && isTooNew(last) {
@@ -214,11 +192,11 @@ func (s *pageSearch) addThreads(room state.SearchRoom, next state.Roots, skip ui
 
 	p, _ := s.view.SentAt(room.ID, root)
 	key := SortKey{p, room.ID, root, math.MaxUint64}
-	if key.compare(s.from) > 0 { // the previous page has ended in this thread
-		key.Reply = s.from.Reply
+	if key.compare(s.from.Key) > 0 { // the previous page has ended in this thread
+		key.Reply = s.from.Key.Reply
 	}
 
-	heap.Push(&s.steps, step{key, func() {
+	s.addStep(step{key, func() {
 		if root < next.First {
 			next = s.skipThreads(room, root, skip)
 		}
@@ -274,7 +252,7 @@ func (s *pageSearch) addMessages(r source, last, count uint64) {
 	}
 	s.budget -= lookupCost
 	if p, timeMS := s.view.SentAt(r.ID, last); timeMS >= s.StartMS {
-		heap.Push(&s.steps, step{r.sortKey(p, last), func() { s.readMessages(r, last, count) }})
+		s.addStep(step{r.sortKey(p, last), func() { s.readMessages(r, last, count) }})
 	}
 }
 
@@ -294,7 +272,7 @@ func (s *pageSearch) readMessages(r source, last, count uint64) {
 	s.view.MessageRecords(r.ID, first, last, func(seq uint64, m *state.MessageRecord, bytes int) bool {
 		if s.matches(m) {
 			key := r.sortKey(state.Position{Index: m.Index, Number: m.Number}, seq)
-			heap.Push(&s.steps, step{key, func() { s.yieldMessage(r.ID, seq) }})
+			s.addStep(step{key, func() { s.yieldMessage(r.ID, seq) }})
 		}
 		first = seq
 		s.budget -= messageCost(bytes)

@@ -275,27 +275,6 @@ func TestSearch_ExtensionLimit(t *testing.T) {
 	}
 }
 
-func TestSearch_GroupsOfRooms(t *testing.T) {
-	heavy.OrRace(t)
-	s := newTestState(t)
-	var rooms []uint64
-	for i := range groupSize + 1 {
-		name := fmt.Sprint("user", i)
-		s.apply(state.Actor{}, &state.RegisterAccount{Name: name, PasswordHash: "none"})
-		rooms = append(rooms, s.apply(s.users[1], &state.OpenDirectRoom{Name: name}).Room)
-	}
-
-	rooms = rooms[len(rooms)-4:] // two in each group, because the lobby counts
-	for _, room := range rooms {
-		s.apply(s.users[1], &state.SendMessage{Target: state.ToRoom(room), Text: "x"})
-	}
-
-	want := []messageID{{rooms[1], 1}, {rooms[0], 1}, {rooms[3], 1}, {rooms[2], 1}}
-	if got := readAllPages(s.openView(), s.newQuery("x"), 1).found; !slices.Equal(got, want) {
-		t.Errorf("got %v, want %v", got, want)
-	}
-}
-
 // TestSearch_HiddenHistory: neither a forged cursor nor the amount of work
 // reveals messages from before an account has joined.
 func TestSearch_HiddenHistory(t *testing.T) {
@@ -316,7 +295,7 @@ func TestSearch_HiddenHistory(t *testing.T) {
 	rng := randomized.Rand(t)
 	number := func() uint64 { return []uint64{0, 1, room, thread, v.Applied(), math.MaxUint64}[rng.IntN(6)] }
 	for range 1000 {
-		from := Cursor{number(), number(), SortKey{state.Position{Index: number()}, number(), number(), number()}}
+		from := Cursor{number(), number(), SortKey{state.Position{Index: number()}, number(), number(), number()}, number()}
 		must.Get(ReadPage(v, s.newQuery("secret"), from, func(m state.Message) bool {
 			t.Errorf("%+v: got %+v", from, m)
 			return true

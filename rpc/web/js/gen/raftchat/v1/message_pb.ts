@@ -1922,8 +1922,10 @@ export const MessageService: GenService<{
    * The newest message is first. The replies in a thread are sorted at the
    * place of their root message, or last if the root has expired. So these
    * replies can appear twice if the root expires between two pages. If the
-   * caller has ever had more than 2,000 rooms, the search goes through them in
-   * groups of 2,000, and sorts the results of each group separately.
+   * caller has ever had more than 2,000 rooms, this order holds for the recent
+   * messages, which reach back over the last 2,000 rooms that were archived.
+   * Older and imported messages follow in groups of 2,000 rooms, from the
+   * newest rooms down, and each group is sorted separately.
    *
    * A call does a limited amount of work, so many pages in a row can be empty.
    * It works for up to a second, and much shorter while other searches wait.

@@ -1,0 +1,160 @@
+package search
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/binary"
+	"math"
+
+	"example.com/chat/internal/state"
+)
+
+// groupSize is the number of rooms whose messages are sorted together. An
+// account can have any number of rooms, so a search goes through groups: first
+// the recent messages of all rooms, and then the other messages, from the
+// newest rooms down.
+const groupSize = 2000
+
+// Cursor is the start of a page. The zero Cursor starts a search. Callers can
+// forge a Cursor, but no value gives access to further messages or removes a
+// limit.
+type Cursor struct {
+	// FirstRoom and LastRoom are the range of room IDs in the current group. At
+	// the start of a group, the end that is not known yet is 0. Both are 0 in
+	// the group of the recent messages.
+	FirstRoom, LastRoom uint64
+
+	// Key is the greatest key that the page may contain.
+	Key SortKey
+
+	// Since is the log index at which the recent messages begin. It is 0 if they
+	// have no group of their own, because the account has few rooms, or because
+	// a node of an older version has begun the search. The groups then go from
+	// the oldest rooms up.
+	Since uint64
+}
+
+func (c Cursor) isRecent() bool      { return c.Since != 0 && c.LastRoom == 0 }
+func (c Cursor) isAfterRecent() bool { return c.Since != 0 && c.LastRoom != 0 }
+
+// ReadRooms returns the rooms that [ReadPage] would search from the cursor c
+// on. It also returns that cursor with the bounds of its group, which then stay
+// the same in later views.
+func ReadRooms(v *state.View, q Query, c Cursor) (rooms []state.SearchRoom, _ Cursor, err error) {
+	top := SortKey{Position: state.Position{Index: math.MaxUint64}}
+	if q.Room != 0 {
+		if c.LastRoom == 0 {
+			c.Key = top
+		}
+		room, err := v.SearchRoom(q.Account, q.Room)
+		return []state.SearchRoom{room}, Cursor{LastRoom: math.MaxUint64, Key: c.Key}, err
+	}
+
+	size := cmp.Or(q.testGroupSize, groupSize)
+	limit := size
+	switch {
+	case c == Cursor{} && v.StartOfLastRooms(q.Account, math.MaxUint64, size) > 1:
+		c = Cursor{Key: top, Since: 1} // RecentRooms raises Since as far as needed
+	case c.isAfterRecent() && c.FirstRoom == 0:
+		c.Key = top
+	case c.Since == 0 && c.LastRoom == 0:
+		c.LastRoom = math.MaxUint64
+		c.Key = top
+	default:
+		limit = 2 * size // a group can get further rooms between two pages
+	}
+
+	if c.isRecent() {
+		rooms, c.Since = v.RecentRooms(q.Account, c.Since, limit)
+		return rooms, c, v.Err()
+	}
+	if c.isAfterRecent() { // the next group gets the rooms beyond the limit
+		c.FirstRoom = max(c.FirstRoom, v.StartOfLastRooms(q.Account, c.LastRoom, limit))
+	}
+	rooms, c.LastRoom = v.SearchRooms(q.Account, c.FirstRoom, c.LastRoom, limit)
+	return rooms, c, v.Err()
+}
+
+// nextGroup returns the start of the following group, or the zero Cursor after
+// the last group.
+func (c Cursor) nextGroup() Cursor {
+	switch {
+	case c.isRecent():
+		return Cursor{LastRoom: math.MaxUint64, Since: c.Since}
+	case c.isAfterRecent() && c.FirstRoom > 1:
+		return Cursor{LastRoom: c.FirstRoom - 1, Since: c.Since}
+	case c.Since == 0 && c.LastRoom != math.MaxUint64:
+		return Cursor{FirstRoom: c.LastRoom + 1}
+	default:
+		return Cursor{}
+	}
+}
+
+// plainToken is the page token of a Cursor without Since.
+//
+// Older versions know only this form, and can receive any token during a rolling
+// upgrade. So a token with Since has the same size: zeros in place of the two
+// rooms, and then all fields as varints. An older version takes it for the
+// start of a search, and thus repeats results but loses none.
+type plainToken struct {
+	FirstRoom, LastRoom uint64
+	Key                 SortKey
+}
+
+// tokenRoomBytes is the size of the two rooms in a plainToken.
+const tokenRoomBytes = 16
+
+// Token returns the bytes of the page token. The zero Cursor has none.
+func (c Cursor) Token() []byte {
+	if c == (Cursor{}) {
+		return nil
+	}
+	if c.Since == 0 {
+		// Append fails only for types without a fixed size.
+		token, _ := binary.Append(nil, binary.BigEndian, plainToken{c.FirstRoom, c.LastRoom, c.Key})
+		return token
+	}
+
+	token := make([]byte, tokenRoomBytes)
+	number := uint64(c.Key.Position.Number)
+	for _, field := range c.tokenFields(&number) {
+		token = binary.AppendUvarint(token, *field+1) // math.MaxUint64 thus takes one byte
+	}
+	padding := max(0, binary.Size(plainToken{})-len(token))
+	return append(token, make([]byte, padding)...)
+}
+
+// ParseToken is the inverse of [Cursor.Token]. ok is false for other bytes.
+func ParseToken(token []byte) (c Cursor, ok bool) {
+	if len(token) == 0 {
+		return Cursor{}, true
+	}
+
+	rest, hasSince := bytes.CutPrefix(token, make([]byte, tokenRoomBytes))
+	if !hasSince {
+		var t plainToken
+		size, err := binary.Decode(token, binary.BigEndian, &t)
+		return Cursor{FirstRoom: t.FirstRoom, LastRoom: t.LastRoom, Key: t.Key}, err == nil && size == len(token)
+	}
+
+	var number uint64
+	for _, field := range c.tokenFields(&number) {
+		value, size := binary.Uvarint(rest)
+		if size <= 0 {
+			return Cursor{}, false
+		}
+		*field = value - 1
+		rest = rest[size:]
+	}
+	c.Key.Position.Number = uint32(number)
+	return c, bytes.Equal(token, c.Token())
+}
+
+// tokenFields returns the fields in the order of their varints. number stands
+// for Key.Position.Number, which has another type.
+func (c *Cursor) tokenFields(number *uint64) []*uint64 {
+	return []*uint64{
+		&c.Since, &c.FirstRoom, &c.LastRoom,
+		&c.Key.Position.Index, number, &c.Key.Room, &c.Key.Seq, &c.Key.Reply,
+	}
+}
