@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"iter"
 	"slices"
-	"sort"
 
 	"example.com/chat/internal/base/cursor"
 	"example.com/chat/internal/state/fsmpb"
@@ -315,10 +314,6 @@ func (t *tx) cleanAccount(c *CleanAccount) *Result {
 // DeletedRooms returns deleted rooms that still have data.
 func (v *View) DeletedRooms() ([]uint64, error) { return v.lastNumbers(deletedRoomPrefix()), v.err }
 
-// ErasedAccounts returns deleted accounts that still have messages or other
-// data that must be erased.
-func (v *View) ErasedAccounts() ([]uint64, error) { return v.lastNumbers(erasedAccountPrefix()), v.err }
-
 // RoomsWithRetention returns the rooms whose rules have a retention time.
 func (v *View) RoomsWithRetention() ([]uint64, error) { return v.lastNumbers(retentionPrefix()), v.err }
 
@@ -393,85 +388,4 @@ func (v *View) FirstUnexpired(room uint64, nowMS int64, settings *Settings) (seq
 		}
 	}
 	return low, low > first, v.err
-}
-
-// OldMessagesOf returns the numbers of the messages in a room that are older
-// than an account, and to which the account has reacted. next is the first
-// message that is not older than the account. OldMessagesOf does not read all
-// old messages: a reaction is a change, so it finds these messages in the index
-// of changes. An imported message can be older than its sender, so no message
-// counts as old in a room with such messages.
-func (v *View) OldMessagesOf(account, room uint64) (seqs []uint64, next uint64, err error) {
-	a := v.account(account)
-	rec := v.room(room)
-	if a == nil || rec == nil {
-		return nil, 0, v.err
-	}
-	first := firstSeq(rec)
-	if first <= rec.ImportedSeq {
-		return nil, first, v.err
-	}
-
-	next = first + uint64(sort.Search(int(rec.LastSeq+1-first), func(i int) bool {
-		m := v.message(room, first+uint64(i))
-		return m == nil || m.TimeMs >= a.CreateTimeMs
-	}))
-	var created Position // or earlier
-	if next > first {
-		if m := v.message(room, next-1); m != nil {
-			created = cursor.At(m.Index, m.Number)
-		}
-	}
-
-	v.scan(roomEventKey(room, created), prefixEnd(roomEventPrefix(room)), func(k, value []byte) bool {
-		var e fsmpb.RoomEvent
-		if !v.decode(k, value, &e) {
-			return false
-		}
-		if seq := e.GetMessage(); seq != 0 && seq < next && v.has(reactionsKey(room, seq, account)) {
-			seqs = append(seqs, seq)
-		}
-		return true
-	})
-	return seqs, next, v.err
-}
-
-// MessagesOf returns the numbers of messages in a room that an account has
-// sent, requested or reacted to, without deleted ones. It examines up to limit
-// messages from number first on. next is the first message for the following
-// call, and 0 at the end.
-func (v *View) MessagesOf(account, room, first uint64, limit int) (seqs []uint64, next uint64, err error) {
-	parent := v.parentOf(v.room(room))
-	v.scan(messageKey(room, first), prefixEnd(messagePrefix(room)), func(k, value []byte) bool {
-		var m fsmpb.Message
-		_, seq := parseMessageKey(k)
-		if !v.decode(k, value, &m) {
-			return false
-		}
-
-		hasReacted := len(m.Reactors) > 0 && v.has(reactionsKey(room, seq, account))
-		if m.DeleteTimeMs == 0 && (m.Sender == account || hasReacted || v.erasedWith(parent, &m) == account) {
-			seqs = append(seqs, seq)
-		}
-
-		limit--
-		if limit == 0 {
-			next = seq + 1
-		}
-		return limit > 0
-	})
-	return seqs, next, v.err
-}
-
-// FormerRooms returns all rooms that an account is or was a member of, the
-// threads in which it may have replied or reacted, and the rooms and threads
-// with messages on its behalf.
-func (v *View) FormerRooms(account uint64) (rooms []uint64, err error) {
-	rooms = slices.Concat(
-		v.lastNumbers(memberPrefix(account)),
-		v.lastNumbers(followerPrefix(account)),
-		v.lastNumbers(requestedPrefix(account)),
-	)
-	slices.Sort(rooms)
-	return slices.Compact(rooms), v.err
 }

@@ -128,48 +128,6 @@ func TestDeleteRoom_Retention(t *testing.T) {
 	}
 }
 
-// TestOldMessagesOf: the search for the data of an erased account reads none of
-// the messages that are older than the account, except those that have changed
-// since.
-func TestOldMessagesOf(t *testing.T) {
-	h := newHarness(t)
-	alice := h.addUser("alice")
-	room := h.mustApply(alice, &CreateRoom{Name: "room"}).Room
-	send := func(n int) {
-		for range n {
-			h.nowMS++
-			h.mustApply(alice, &SendMessage{Target: ToRoom(room), Text: "x"})
-		}
-	}
-	send(1000)
-	h.mustApply(alice, &React{Room: room, Seq: 1, Key: "x"})
-
-	h.nowMS++
-	bob := h.addUser("bob")
-	h.mustApply(bob, &JoinRoom{Room: room})
-	for _, seq := range []uint64{1, 500, 1000} {
-		h.mustApply(bob, &React{Room: room, Seq: seq, Key: "x"})
-	}
-	h.mustApply(alice, &React{Room: room, Seq: 1, Key: "y"})
-	h.mustApply(alice, &React{Room: room, Seq: 2, Key: "y"})
-	send(10)
-	h.mustApply(bob, &React{Room: room, Seq: 1005, Key: "x"})
-	h.mustApply(bob, &DeleteAccount{PasswordVersion: 1, Erase: true})
-
-	v := h.newView()
-	reads := 0
-	countReads(v, &reads)
-	seqs, next, err := v.OldMessagesOf(bob.Account, room)
-	slices.Sort(seqs)
-	if err != nil || !slices.Equal(seqs, []uint64{1, 500, 1000}) || next != 1001 || reads > 50 {
-		t.Errorf("got %v, %d, %v after %d reads", seqs, next, err, reads)
-	}
-
-	if seqs, next, err = v.MessagesOf(bob.Account, room, next, 1000); err != nil || !slices.Equal(seqs, []uint64{1005}) || next != 0 {
-		t.Errorf("then got %v, %d, %v", seqs, next, err)
-	}
-}
-
 // TestDeleteAccount_DirectRooms: a direct room is deleted with its last account,
 // also if the account has more rooms than one command examines.
 func TestDeleteAccount_DirectRooms(t *testing.T) {

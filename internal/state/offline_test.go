@@ -82,8 +82,8 @@ func TestResetForNewCluster_FutureRecords(t *testing.T) {
 	if seq, _, err := h.newView().FirstUnexpired(room, h.nowMS, &Settings{RetentionMs: new(int64(90_000))}); seq != 3 || err != nil {
 		t.Errorf("the first message that remains is %d, %v, want 3", seq, err)
 	}
-	if _, next, err := h.newView().OldMessagesOf(alice.Account, room); next != 1 || err != nil {
-		t.Errorf("the erasure begins at message %d, %v, want 1", next, err)
+	if r, _, err := h.newView().ErasureRange(alice.Account, room); r.OldestMS > now || err != nil {
+		t.Errorf("the erasure omits the messages before %d, %v, want %d", r.OldestMS, err, now)
 	}
 }
 

@@ -312,6 +312,7 @@ func reactedKey(account, parent, room, seq uint64) []byte {
 	return key(keyList, account, listReacted, parent, room, ^seq)
 }
 
+func allReactedPrefix(account uint64) []byte      { return key(keyList, account, listReacted) }
 func reactedPrefix(account, parent uint64) []byte { return key(keyList, account, listReacted, parent) }
 func parseReactedKey(k []byte) (room, seq uint64) { return keyNumber(k, 3), ^lastNumber(k) }
 

@@ -103,8 +103,9 @@ func (t *tx) recordAppearance(a *access) {
 }
 
 // recordSender is recordAppearance for the next message of a room or a thread.
-// Whoever can read that message sees its sender, and can block it. The caller
-// must call putMember.
+// Whoever can read that message sees its sender, and can block it. An erasure
+// reads a room only up to the last message that is recorded like this. The
+// caller must call putMember.
 func (t *tx) recordSender(a *access) {
 	isRaised := a.raiseSentSeq(cmp.Or(a.rec.RootSeq, a.rec.LastSeq+1))
 	if isRaised && a.isThread() {

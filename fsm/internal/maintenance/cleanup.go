@@ -2,7 +2,7 @@ package maintenance
 
 import (
 	"context"
-	"slices"
+	"sync"
 	"time"
 
 	"go.uber.org/zap"
@@ -17,9 +17,9 @@ const (
 	// removed.
 	cleanupInterval = time.Minute
 
-	// cleanupTurn is the time that one pass may spend on each of revocations,
-	// deleted rooms and erased accounts. Without a limit, an account with
-	// millions of threads would delay the expiry of all messages.
+	// cleanupTurn is the time that one pass may spend on each kind of work, such
+	// as revocations or deleted rooms. Without a limit, a room with millions of
+	// threads would delay the expiry of all messages.
 	cleanupTurn = cleanupInterval / 2
 
 	// maxTrimInterval is how long an expired message stays in the state at
@@ -53,9 +53,14 @@ type Cleanup struct {
 	log     *zap.Logger
 }
 
-// Run makes a pass every minute while this node leads, until ctx ends.
+// Run makes a pass every minute while this node leads, until ctx ends. Erasures
+// cannot wait for these passes, so eraser.run has a goroutine of its own.
 func (c *Cleanup) Run(ctx context.Context) {
-	progress := cleanupProgress{erased: erasedRooms{}}
+	var goroutines sync.WaitGroup
+	defer goroutines.Wait()
+	goroutines.Go(func() { newEraser(c).run(ctx) })
+
+	var progress cleanupProgress
 	for range wait.Ticks(ctx, cleanupInterval) {
 		if !c.replica.Leading() || c.replica.Err() != nil {
 			continue
@@ -68,14 +73,8 @@ func (c *Cleanup) Run(ctx context.Context) {
 
 // cleanupProgress is what one pass tells the next pass.
 type cleanupProgress struct {
-	erased       erasedRooms
 	lastFullTrim time.Time // when the last complete trimAllRooms began
 }
-
-// erasedRooms has the number of finished rooms for each account whose erasure
-// has begun. The list of an account's rooms does not change until all of these
-// rooms are finished.
-type erasedRooms map[uint64]int
 
 func (c *Cleanup) runPass(ctx context.Context, progress *cleanupProgress) error {
 	// A new leader may not have applied the last change of a retention yet.
@@ -86,7 +85,10 @@ func (c *Cleanup) runPass(ctx context.Context, progress *cleanupProgress) error 
 	if err := c.finishRevocations(ctx); err != nil {
 		return err
 	}
-	if err := c.removeDeletedData(ctx, progress.erased); err != nil {
+	if err := c.cleanRooms(ctx); err != nil {
+		return err
+	}
+	if err := c.cleanReactions(ctx); err != nil {
 		return err
 	}
 	if err := c.removeExpiredData(ctx); err != nil {
@@ -139,9 +141,10 @@ func (c *Cleanup) finishRevocations(ctx context.Context) error {
 // works on any node. A failure must not prevent the backup, so it is only
 // logged.
 func (c *Cleanup) PrepareBackup(ctx context.Context) {
+	e := newEraser(c)
 	var err error
 	for range 3 { // a command is rejected if Run has just finished its room
-		if err = c.removeDeletedData(ctx, erasedRooms{}); err == nil || ctx.Err() != nil {
+		if err = c.removeDeletedData(ctx, e); err == nil || ctx.Err() != nil {
 			return
 		}
 	}
@@ -149,15 +152,23 @@ func (c *Cleanup) PrepareBackup(ctx context.Context) {
 }
 
 // removeDeletedData removes the data of deleted rooms, the data of erased
-// accounts and removed reactions, for one cleanupTurn each.
-func (c *Cleanup) removeDeletedData(ctx context.Context, erased erasedRooms) error {
+// accounts and removed reactions, for a limited time each.
+func (c *Cleanup) removeDeletedData(ctx context.Context, e *eraser) error {
+	if err := c.cleanRooms(ctx); err != nil {
+		return err
+	}
+	if err := e.finishAccounts(ctx); err != nil {
+		return err
+	}
+	return c.cleanReactions(ctx)
+}
+
+// cleanRooms removes the data of deleted rooms for one cleanupTurn.
+func (c *Cleanup) cleanRooms(ctx context.Context) error {
 	for end := time.Now().Add(cleanupTurn); time.Now().Before(end); {
 		rooms, err := readState(c, (*state.View).DeletedRooms)
-		if err != nil {
+		if err != nil || len(rooms) == 0 {
 			return err
-		}
-		if len(rooms) == 0 {
-			break
 		}
 		for _, room := range rooms {
 			if err := c.propose(ctx, &state.CleanRoom{Room: room}); err != nil {
@@ -165,20 +176,7 @@ func (c *Cleanup) removeDeletedData(ctx context.Context, erased erasedRooms) err
 			}
 		}
 	}
-
-	accounts, err := readState(c, (*state.View).ErasedAccounts)
-	if err != nil {
-		return err
-	}
-	for _, account := range accounts {
-		turn := max(cleanupTurn/time.Duration(len(accounts)), time.Second)
-		end := time.Now().Add(turn)
-		if err := c.eraseAccount(ctx, account, erased, end); err != nil {
-			return err
-		}
-	}
-
-	return c.cleanReactions(ctx)
+	return nil
 }
 
 // cleanReactions removes reactions from the records of accounts, if a message
@@ -194,61 +192,6 @@ func (c *Cleanup) cleanReactions(ctx context.Context) (err error) {
 		}
 		if err := c.propose(ctx, command); err != nil {
 			return err
-		}
-	}
-	return nil
-}
-
-// eraseAccount deletes the messages and reactions of a deleted account in all
-// rooms, and then its other data. After the time end, it leaves further rooms
-// to the next call.
-func (c *Cleanup) eraseAccount(ctx context.Context, account uint64, erased erasedRooms, end time.Time) error {
-	rooms, err := readState(c, func(v *state.View) ([]uint64, error) { return v.FormerRooms(account) })
-	if err != nil {
-		return err
-	}
-
-	for _, room := range rooms[min(erased[account], len(rooms)):] {
-		if err := c.eraseMessages(ctx, account, room); err != nil {
-			return err
-		}
-		erased[account]++
-		if time.Now().After(end) {
-			return nil
-		}
-	}
-
-	delete(erased, account)
-	for {
-		accounts, err := readState(c, (*state.View).ErasedAccounts)
-		if err != nil || !slices.Contains(accounts, account) {
-			return err
-		}
-		if err := c.propose(ctx, &state.CleanAccount{Account: account}); err != nil {
-			return err
-		}
-	}
-}
-
-// eraseMessages deletes the messages and reactions of an account in one room.
-func (c *Cleanup) eraseMessages(ctx context.Context, account, room uint64) error {
-	for next, more := uint64(0), true; more; more = next != 0 {
-		seqs, err := readState(c, func(v *state.View) (seqs []uint64, err error) {
-			if next == 0 {
-				seqs, next, err = v.OldMessagesOf(account, room)
-			} else {
-				seqs, next, err = v.MessagesOf(account, room, next, pageSize)
-			}
-			return seqs, err
-		})
-		if err != nil {
-			return err
-		}
-
-		for part := range slices.Chunk(seqs, state.MaxDelete) {
-			if err := c.propose(ctx, &state.EraseMessages{Account: account, Room: room, Seqs: part}); err != nil {
-				return err
-			}
 		}
 	}
 	return nil

@@ -17,6 +17,7 @@ import (
 	"example.com/chat/fsm/internal/store"
 	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/internal/base/memdisk"
+	"example.com/chat/internal/base/wait"
 	"example.com/chat/internal/state"
 )
 
@@ -32,9 +33,14 @@ type fakeLeader struct {
 	ahead  time.Duration // of the time for expiry
 	reject func() bool   // whether the queue is full; may be nil
 	mu     sync.Mutex    // held while a command is applied
+
+	commitTime time.Duration // of each proposal
+	inFlight   atomic.Int64  // proposals
+	reads      atomic.Int64  // records that views have read
 }
 
-func newFakeLeader(t *testing.T) (*fakeLeader, *Cleanup) {
+// newEmptyLeader is newFakeLeader without the account and the room.
+func newEmptyLeader(t *testing.T) (*fakeLeader, *Cleanup) {
 	f, err := store.Open(store.Options{
 		Dir:     "/state",
 		FS:      memdisk.New().Files(),
@@ -47,11 +53,28 @@ func newFakeLeader(t *testing.T) (*fakeLeader, *Cleanup) {
 	t.Cleanup(func() { _ = f.Close() })
 
 	l := &fakeLeader{FSM: f, t: t}
+	return l, &Cleanup{replica: l, log: zap.NewNop()}
+}
+
+func newFakeLeader(t *testing.T) (*fakeLeader, *Cleanup) {
+	l, c := newEmptyLeader(t)
 	account := l.mustApply(&state.RegisterAccount{Name: "alice", PasswordHash: "h"}).Account
 	session := l.mustApply(&state.CreateSession{Account: account, TokenHash: make([]byte, 32), PasswordVersion: 1})
 	l.actor = state.Actor{Account: account, Session: session.Session}
 	l.room = l.mustApply(&state.CreateRoom{Name: "room"}).Room
-	return l, &Cleanup{replica: l, log: zap.NewNop()}
+	return l, c
+}
+
+func (l *fakeLeader) View() (*state.View, error) {
+	v, err := l.FSM.View()
+	if err != nil {
+		return nil, err
+	}
+	v.StopWhen(func() error {
+		l.reads.Add(1)
+		return nil
+	})
+	return v, nil
 }
 
 func (l *fakeLeader) Leading() bool                      { return true }
@@ -61,7 +84,13 @@ func (l *fakeLeader) ExpiryTime(context.Context) (time.Time, error) {
 	return time.Now().Add(l.ahead), nil
 }
 
-func (l *fakeLeader) ProposeInternal(_ context.Context, payload proto.Message) (*state.Result, error) {
+func (l *fakeLeader) ProposeInternal(ctx context.Context, payload proto.Message) (*state.Result, error) {
+	l.inFlight.Add(1)
+	defer l.inFlight.Add(-1)
+	if l.commitTime > 0 && !wait.Sleep(ctx, l.commitTime) {
+		return nil, ctx.Err()
+	}
+
 	if l.reject != nil && l.reject() {
 		return nil, chaterr.ErrOverloaded
 	}
@@ -114,28 +143,6 @@ func (l *fakeLeader) expectRemoved(c *Cleanup, want uint64) {
 	room, err := readState(c, func(v *state.View) (state.Room, error) { return v.Room(l.actor.Account, l.room) })
 	if got := max(room.FirstSeq, 1) - 1; err != nil || got != want {
 		l.t.Errorf("removed %d messages, %v, want %d", got, err, want)
-	}
-}
-
-// An erasure stops when its time is over, and the next pass continues with the
-// next room.
-func TestCleanup_ErasureInTurns(t *testing.T) {
-	l, c := newFakeLeader(t)
-	l.mustApply(&state.SendMessage{Target: state.ToRoom(l.room), Text: "x"})
-	thread := l.mustApply(&state.SendMessage{Target: state.ToRoom(l.room), ThreadRoot: 1, Text: "x"}).Room
-	l.mustApply(&state.DeleteAccount{PasswordVersion: 1, Erase: true})
-
-	erased := erasedRooms{}
-	for pass, want := range []int{2, 1, 0} { // the reply and the account; the account; nothing
-		assert.NoError(t, c.eraseAccount(t.Context(), l.actor.Account, erased, time.Time{}))
-		got, err := readState(c, func(v *state.View) (int, error) {
-			seqs, _, _ := v.MessagesOf(l.actor.Account, thread, 1, 10)
-			accounts, err := v.ErasedAccounts()
-			return len(seqs) + len(accounts), err
-		})
-		if err != nil || got != want {
-			t.Errorf("pass %d: %d items remain, %v, want %d", pass, got, err, want)
-		}
 	}
 }
 

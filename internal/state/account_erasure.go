@@ -1,0 +1,135 @@
+package state
+
+import (
+	"slices"
+
+	"example.com/chat/internal/state/fsmpb"
+)
+
+// The methods in this file find the messages and reactions of erased accounts,
+// for the leader's EraseMessages commands. The state lists the reactions of an
+// account, but not its messages, so the leader must read its rooms.
+
+// ErasedAccounts returns deleted accounts that still have messages or other
+// data that must be erased, in ascending order.
+func (v *View) ErasedAccounts() ([]uint64, error) { return v.lastNumbers(erasedAccountPrefix()), v.err }
+
+// IsBeingErased reports whether [View.ErasedAccounts] contains an account.
+func (v *View) IsBeingErased(account uint64) (bool, error) {
+	return v.has(erasedAccountKey(account)), v.err
+}
+
+// FormerRooms returns all rooms that an account is or was a member of, the
+// threads in which it may have replied or reacted, and the rooms and threads
+// with messages on its behalf, in ascending order.
+func (v *View) FormerRooms(account uint64) (rooms []uint64, err error) {
+	rooms = slices.Concat(
+		v.lastNumbers(memberPrefix(account)),
+		v.lastNumbers(followerPrefix(account)),
+		v.lastNumbers(requestedPrefix(account)),
+	)
+	slices.Sort(rooms)
+	return slices.Compact(rooms), v.err
+}
+
+// ErasureRange is the part of a room or a thread that can have messages of an
+// erased account. These messages have numbers from First to Last, and times
+// from OldestMS to NewestMS.
+type ErasureRange struct {
+	Room               uint64
+	First, Last        uint64
+	OldestMS, NewestMS int64
+}
+
+// ErasureRange returns the part of a room that the erasure of an account must
+// read. ok is false if there is none, as for a member who has never written.
+func (v *View) ErasureRange(account, room uint64) (r ErasureRange, ok bool, err error) {
+	rec := v.room(room)
+	if rec == nil {
+		return r, false, v.err
+	}
+
+	r = ErasureRange{
+		Room:     room,
+		First:    firstSeq(rec),
+		Last:     rec.LastSeq,
+		NewestMS: max(rec.MessageTimeMs, rec.ImportedTimeMs),
+	}
+	if r.First > rec.ImportedSeq { // only an imported message can be older than its sender
+		r.OldestMS = v.account(account).GetCreateTimeMs()
+	}
+
+	// A membership has the number of the last message that the member has sent,
+	// but not that of the last answer of a bot.
+	hasSentSeq := rec.Kind != DirectRoom && rec.Kind != Thread
+	if hasSentSeq && !v.has(requestedKey(account, room)) {
+		r.Last = v.storedMember(account, room).GetSentSeq()
+	}
+	return r, r.First <= r.Last, v.err
+}
+
+// MessagesToErase reads the messages of a room from number first to last. It
+// returns the commands that delete those which erased accounts have sent or
+// requested. firstMS is the time of the first message that it has read, or 0.
+func (v *View) MessagesToErase(
+	room, first, last uint64, isErased func(account uint64) bool,
+) (commands []*EraseMessages, firstMS int64, err error) {
+	latest := map[uint64]*EraseMessages{} // by account
+	add := func(account, seq uint64) {
+		c := latest[account]
+		if c == nil || len(c.Seqs) == MaxDelete {
+			c = &EraseMessages{Account: account, Room: room}
+			latest[account] = c
+			commands = append(commands, c)
+		}
+		c.Seqs = append(c.Seqs, seq)
+	}
+
+	parent := v.parentOf(v.room(room))
+	var m fsmpb.Message
+	v.scan(messageKey(room, first), messageKey(room, last+1), func(k, value []byte) bool {
+		if !v.decode(k, value, &m) {
+			return false
+		}
+		if firstMS == 0 {
+			firstMS = m.TimeMs
+		}
+
+		_, seq := parseMessageKey(k)
+		switch requester := v.erasedWith(parent, &m); {
+		case m.DeleteTimeMs != 0:
+		case isErased(m.Sender):
+			add(m.Sender, seq)
+		case isErased(requester):
+			add(requester, seq)
+		}
+		return true
+	})
+	return commands, firstMS, v.err
+}
+
+// ReactionsToErase returns a command that removes some reactions of an erased
+// account, or nil if none are left. after is nil at first, and then the value
+// of next from the previous call.
+func (v *View) ReactionsToErase(account uint64, after []byte) (c *EraseMessages, next []byte, err error) {
+	prefix := allReactedPrefix(account)
+	next = after
+	if next == nil {
+		next = prefix
+	}
+
+	v.scan(keyAfter(next), prefixEnd(prefix), func(k, _ []byte) bool {
+		room, seq := parseReactedKey(k)
+		if c == nil {
+			c = &EraseMessages{Account: account, Room: room}
+		}
+		if room != c.Room {
+			return false
+		}
+
+		c.Seqs = append(c.Seqs, seq)
+		next = slices.Clone(k)
+		return len(c.Seqs) < MaxDelete
+	})
+	return c, next, v.err
+}
