@@ -314,9 +314,6 @@ func (t *tx) cleanAccount(c *CleanAccount) *Result {
 // DeletedRooms returns deleted rooms that still have data.
 func (v *View) DeletedRooms() ([]uint64, error) { return v.lastNumbers(deletedRoomPrefix()), v.err }
 
-// RoomsWithRetention returns the rooms whose rules have a retention time.
-func (v *View) RoomsWithRetention() ([]uint64, error) { return v.lastNumbers(retentionPrefix()), v.err }
-
 // ExpiringThreads returns up to limit threads of a room that can have expired
 // messages. Replies are younger than their root message, so these are the
 // threads whose root has expired. Only roots with numbers greater than above

@@ -113,17 +113,17 @@ func TestFindChange(t *testing.T) {
 }
 
 // TestDeleteRoom_Retention: a deleted room does not stay in the list of rooms
-// that the leader trims every minute.
+// that the leader trims.
 func TestDeleteRoom_Retention(t *testing.T) {
 	h := newHarness(t)
 	alice := h.addUser("alice")
 	retention := MinRetention.Milliseconds()
 	room := h.mustApply(alice, &CreateRoom{Name: "room", Rules: &Rules{RetentionMs: &retention}}).Room
-	if rooms, err := h.newView().RoomsWithRetention(); err != nil || len(rooms) != 1 {
+	if rooms, err := h.newView().RoomsWithRetention(0); err != nil || len(rooms) != 1 {
 		t.Errorf("before: %v, %v", rooms, err)
 	}
 	h.mustApply(alice, &DeleteRoom{Room: room})
-	if rooms, err := h.newView().RoomsWithRetention(); err != nil || len(rooms) != 0 {
+	if rooms, err := h.newView().RoomsWithRetention(0); err != nil || len(rooms) != 0 {
 		t.Errorf("after: %v, %v", rooms, err)
 	}
 }

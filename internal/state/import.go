@@ -610,6 +610,7 @@ func (im *importer) writeMessages() {
 	}
 	if im.room.changed {
 		im.recordImport(im.room.id, im.room.rec)
+		im.noteRetentionChange(im.room.id)
 	}
 }
 

@@ -191,6 +191,7 @@ func (t *tx) setRules(room uint64, rec *fsmpb.Room, rules *Rules) {
 	k := retentionKey(room)
 	if rules != nil && rules.RetentionMs != nil {
 		t.set(k, nil)
+		t.noteRetentionChange(room)
 	} else if rec.Rules != nil && rec.Rules.RetentionMs != nil {
 		t.remove(k)
 	}

@@ -41,9 +41,10 @@ type State struct {
 	recentOperations *recentOperations // the same
 	batchPending     bool              // the last batch is open, or was closed without a commit
 
-	shared *sharedReads // for views
-	names  *nameCaches  // the same
-	words  wordIndex
+	shared       *sharedReads // for views
+	names        *nameCaches  // the same
+	words        wordIndex
+	retentionLog retentionLog
 
 	importFilter  importFilter
 	scratch       scratch
@@ -95,6 +96,7 @@ func Open(db *pebble.DB, maxLevel uint32) (_ *State, err error) {
 	if err := s.readWordsVersion(); err != nil {
 		return nil, err
 	}
+	s.retentionLog.reset(meta.Index)
 	return s, s.readBackupWindow()
 }
 

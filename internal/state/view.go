@@ -21,6 +21,8 @@ type View struct {
 	names    *nameCaches
 	release  func()
 
+	retentionLog *retentionLog
+
 	blocksOwner    uint64 // see cachedBlocks
 	ownerBlocks    Blocks
 	hiddenOwner    uint64 // see hasHidden
@@ -49,6 +51,8 @@ func (s *State) NewView(release func()) (_ *View, err error) {
 		snapshot: snapshot,
 		names:    s.names,
 		release:  release,
+
+		retentionLog: &s.retentionLog,
 	}, nil
 }
 

@@ -73,6 +73,7 @@ func (c *Cleanup) Run(ctx context.Context) {
 
 // cleanupProgress is what one pass tells the next pass.
 type cleanupProgress struct {
+	trims        trimSchedule
 	lastFullTrim time.Time // when the last complete trimAllRooms began
 }
 
@@ -94,20 +95,18 @@ func (c *Cleanup) runPass(ctx context.Context, progress *cleanupProgress) error 
 	if err := c.removeExpiredData(ctx); err != nil {
 		return err
 	}
+	if err := c.trimDueRooms(ctx, &progress.trims); err != nil {
+		return err
+	}
 
 	settings, err := readState(c, (*state.View).Settings)
 	if err != nil {
 		return err
 	}
-	// The retention of the cluster concerns all rooms, so they are examined
-	// only 60 times within this retention, or after maxTrimInterval. The tick
-	// nearest to the due time counts, because the work above takes a varying
-	// time.
+	// The retention of the cluster concerns all rooms, so they are due together.
 	now := time.Now()
-	retention := time.Duration(settings.GetRetentionMs()) * time.Millisecond
-	interval := min(retention/60, maxTrimInterval)
-	isDue := now.Sub(progress.lastFullTrim) >= interval-cleanupInterval/2
-	if retention == 0 || !isDue {
+	retentionMS := settings.GetRetentionMs()
+	if retentionMS == 0 || now.Sub(progress.lastFullTrim) < trimDelay(retentionMS) {
 		return nil
 	}
 

@@ -22,9 +22,8 @@ const (
 )
 
 // removeExpiredData removes expired reports, guests, uploads, invitations, held
-// names and operations, and the expired messages of rooms that have a retention
-// of their own. The state has lists of all these, so the work does not depend
-// on the size of the state.
+// names and operations. The state has lists of all these, so the work does not
+// depend on the size of the state.
 func (c *Cleanup) removeExpiredData(ctx context.Context) error {
 	now, err := c.replica.ExpiryTime(ctx)
 	if err != nil {
@@ -46,15 +45,7 @@ func (c *Cleanup) removeExpiredData(ctx context.Context) error {
 	if err := c.releaseExpiredNames(ctx, now); err != nil {
 		return err
 	}
-	if err := c.deleteExpiredOperations(ctx, now); err != nil {
-		return err
-	}
-
-	rooms, err := readState(c, (*state.View).RoomsWithRetention)
-	if err != nil {
-		return err
-	}
-	return c.trimRooms(ctx, rooms, now)
+	return c.deleteExpiredOperations(ctx, now)
 }
 
 func (c *Cleanup) deleteExpiredReports(ctx context.Context, now time.Time) error {
