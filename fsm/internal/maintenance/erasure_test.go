@@ -108,6 +108,7 @@ func eraseRandomly(t *testing.T, seed uint64) {
 	var proposals atomic.Int64
 	l.reject = func() bool { return proposals.Add(1)%5 < 2 }
 
+	erasers := []*eraser{newEraser(c), newEraser(c), newEraser(c)}
 	atErasure := map[uint64]plainScan{} // by account
 	compare := func() {
 		erased := must.Get(readState(c, (*state.View).ErasedAccounts))
@@ -120,11 +121,13 @@ func eraseRandomly(t *testing.T, seed uint64) {
 			if !slices.Contains(erased, account) {
 				expectErased(t, account, before, l.scan())
 				delete(atErasure, account)
+				for _, e := range erasers { // as eraser.run does within a second
+					delete(e.erasures, account)
+				}
 			}
 		}
 	}
 
-	erasers := []*eraser{newEraser(c), newEraser(c), newEraser(c)}
 	for range 3000 {
 		time.Sleep(time.Duration(g.IntN(3)) * time.Millisecond)
 		switch i := g.IntN(len(erasers)); {
@@ -274,9 +277,32 @@ func TestEraser_ManyRooms(t *testing.T) {
 		l.mustApply(&state.CreateRoom{Name: "empty", Kind: state.PrivateRoom})
 	}
 	l.erase(l.actor)
+	assert.NoError(t, c.finishRevocations(t.Context()))
 
 	assert.NoError(t, newEraser(c).finishAccounts(t.Context()))
 	assert.Zero(t, l.scan().owners)
+}
+
+// An erasure finds imported messages, which are older than their sender, and
+// answers that follow the last message of the user.
+func TestEraser_ImportsAndAnswers(t *testing.T) {
+	l, c := newFakeLeader(t)
+	var room uint64
+	for key := range uint64(erasurePageSize + 1) {
+		room = must.Get(l.apply(state.Actor{}, &state.ImportMessages{
+			RoomKey:  "order",
+			Users:    []*state.ImportedUser{{Name: "bob"}},
+			Messages: []*state.ImportedMessage{{Key: key + 1, TimeMs: 1e12, Text: "x"}},
+		})).Room
+	}
+	answer := &state.SendMessage{Target: state.ToRoom(room), ReplyTo: 1, Text: "x"}
+	for range erasurePageSize {
+		must.Get(l.apply(state.Actor{}, &state.PostMessage{Message: answer}))
+	}
+	must.Get(l.apply(state.Actor{}, &state.AdminDeleteAccount{Name: "bob", Erase: true}))
+
+	assert.NoError(t, newEraser(c).finishAccounts(t.Context()))
+	assert.Equal(t, 0, len(l.scan().owners))
 }
 
 // More accounts are erased than the leader can serve. An old erasure ends

@@ -89,10 +89,10 @@ func TestTrimSchedule_Random(t *testing.T) {
 
 		for range 1000 {
 			switch n := rnd.IntN(200); {
-			case n < 2:
+			case n < 6:
 				retention = retentions[rnd.IntN(len(retentions))]
 				l.mustApply(&state.UpdateRoom{Room: l.room, Rules: retentionRules(retention)})
-			case n < 3:
+			case n < 7:
 				*leader = cleanupProgress{} // a restart
 			case n < 30:
 				leader = &nodes[rnd.IntN(len(nodes))]
