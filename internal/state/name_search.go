@@ -64,7 +64,7 @@ func (s *nameSearch) scanIDs(prefix []byte, above uint64, limit int, f func(id u
 	for list.value != nil {
 		id := list.seq
 		if candidate := s.nextCandidate(id); candidate > id {
-			list.skipUp(candidate)
+			list.seek(candidate)
 			continue
 		}
 

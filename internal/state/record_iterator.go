@@ -7,8 +7,8 @@ import (
 )
 
 // seqIterator finds the records of a prefix by the number at the end of their
-// keys. The numbers must be requested in order. It moves from record to record,
-// which costs a fraction of a lookup for each.
+// keys. The numbers must be requested in order. It steps to a nearby record,
+// which costs a fraction of a lookup, and jumps to a distant one.
 type seqIterator struct {
 	reader     *reader
 	iter       *pebble.Iterator
@@ -67,13 +67,21 @@ func (s *seqIterator) move(step func() bool) {
 	}
 }
 
-// seek returns the value of the record with a number. The value is valid until
-// the next call.
+// maxSeekSteps is the number of steps after which seek jumps to its record. A
+// step is much cheaper than a jump, and often enough.
+const maxSeekSteps = 4
+
+// seek moves to the first record that is not before a number. It returns the
+// record's value, which is valid until the next call, and whether the record has
+// this number.
 func (s *seqIterator) seek(seq uint64) ([]byte, bool) {
-	for s.value != nil && s.isBefore(seq) {
-		if s.descending {
+	for steps := 0; s.value != nil && s.isBefore(seq); steps++ {
+		switch {
+		case steps == maxSeekSteps:
+			s.jump(seq)
+		case s.descending:
 			s.move(s.iter.Prev)
-		} else {
+		default:
 			s.move(s.iter.Next)
 		}
 	}
@@ -88,23 +96,14 @@ func (s *seqIterator) isBefore(seq uint64) bool {
 	return s.seq < seq
 }
 
-// skipDown moves a descending iterator to the highest number that is at most
-// seq. The current number must be higher. Unlike seek, it does not read the
-// records in between.
-func (s *seqIterator) skipDown(seq uint64) {
-	s.move(s.iter.Prev)
-	if s.value != nil && s.seq > seq { // a step is cheaper, and often enough
-		bound := withLastNumber(s.iter.Key(), seq+1)
-		s.move(func() bool { return s.iter.SeekLT(bound) })
-	}
-}
-
-// skipUp is skipDown for an ascending iterator.
-func (s *seqIterator) skipUp(seq uint64) {
-	s.move(s.iter.Next)
-	if s.value != nil && s.seq < seq {
-		bound := withLastNumber(s.iter.Key(), seq)
-		s.move(func() bool { return s.iter.SeekGE(bound) })
+// jump moves to the first record that is not before a number, without reading
+// the records in between.
+func (s *seqIterator) jump(seq uint64) {
+	k := withLastNumber(s.iter.Key(), seq)
+	if s.descending {
+		s.move(func() bool { return s.iter.SeekLT(keyAfter(k)) })
+	} else {
+		s.move(func() bool { return s.iter.SeekGE(k) })
 	}
 }
 

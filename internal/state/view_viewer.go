@@ -71,9 +71,9 @@ func (w *Viewer) sharesNamedRoom(account uint64) bool {
 	for step := 0; step <= maxSharedRoomSteps && a.value != nil && b.value != nil; step++ {
 		switch {
 		case a.seq > b.seq:
-			a.skipDown(b.seq)
+			a.seek(b.seq)
 		case b.seq > a.seq:
-			b.skipDown(a.seq)
+			b.seek(a.seq)
 		case w.seesAllMembers(a.seq):
 			return true
 		default:
