@@ -2,7 +2,6 @@ package state
 
 import (
 	"math"
-	"slices"
 
 	"example.com/chat/internal/state/fsmpb"
 )
@@ -14,8 +13,6 @@ type Viewer struct {
 	view    *View
 	account uint64
 	sight   Sight
-
-	knownRooms []uint64 // of the viewer; nil until HasMet needs them
 }
 
 // Viewer returns the Viewer for an account.
@@ -105,17 +102,32 @@ func (w *Viewer) HasMet(account uint64) (bool, error) {
 	if v.blocks(w.account, account) { // the block can outlast their room
 		return true, v.err
 	}
+	return w.hasMetInOldestRooms(account) || w.sharesNamedRoom(account), v.err
+}
 
-	if w.knownRooms == nil {
-		w.knownRooms = v.knownRooms(w.account)
-	}
-	rooms := w.knownRooms
-	if theirs := v.knownRooms(account); len(theirs) < len(rooms) {
-		rooms = theirs
-	}
+// hasMetInOldestRooms reports whether hasMetIn is true for a room in which both
+// have a Member record. A seller has far more rooms than a buyer, so each list
+// skips to the current room of the other, and the work depends on the shorter
+// list.
+func (w *Viewer) hasMetInOldestRooms(account uint64) bool {
+	own := w.view.newSeqIterator(memberPrefix(w.account), 0, math.MaxUint64, false)
+	defer own.close()
+	other := w.view.newSeqIterator(memberPrefix(account), 0, math.MaxUint64, false)
+	defer other.close()
 
-	hasMet := slices.ContainsFunc(rooms, func(room uint64) bool { return w.hasMetIn(room, account) })
-	return hasMet || w.sharesNamedRoom(account), v.err
+	for range maxExaminedMemberships {
+		other.seek(own.seq)
+		if own.value == nil || other.value == nil {
+			break
+		}
+
+		room := other.seq
+		if _, isShared := own.seek(room); isShared && w.hasMetIn(room, account) {
+			return true
+		}
+		own.seek(room + 1)
+	}
+	return false
 }
 
 // hasMetIn reports whether a room shows an account to the viewer, or has done so
@@ -145,10 +157,4 @@ func (w *Viewer) hasMetIn(room, account uint64) bool {
 func isOutsider(m *fsmpb.Member) bool {
 	hasTakenPart := m.Index != 0 || m.PostedIndex != 0 || m.SentSeq != 0
 	return !hasTakenPart && m.ChangeIndex != 0 && m.Role != RoleInvited
-}
-
-// knownRooms returns up to maxExaminedMemberships rooms in which an account has
-// a Member record.
-func (r *reader) knownRooms(account uint64) []uint64 {
-	return r.firstIDs(memberPrefix(account), maxExaminedMemberships)
 }
