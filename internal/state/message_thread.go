@@ -250,8 +250,12 @@ func (v *View) Parent(room uint64) (uint64, error) {
 // returns false. It examines at most limit threads. next is the value of above
 // for the following call, and 0 at the end.
 func (v *View) Threads(account, room, above uint64, limit int, f func(Room) bool) (next uint64, err error) {
-	if _, rejection := v.access(account, room); rejection != nil {
+	own, rejection := v.access(account, room)
+	if rejection != nil {
 		return 0, cmp.Or(v.err, Err(rejection))
+	}
+	if own.parent.Rules.GetHideHistory() { // see hidesThread
+		above = max(above, own.parentMember.JoinedSeq)
 	}
 
 	f = v.limitCounts(f)
