@@ -362,6 +362,8 @@ func (w *Viewer) SearchMembers(
 
 	prefix := rosterPrefix(room)
 	switch stored := min(role, RoleModerator); { // the owner is in the list of the moderators
+	case hidesAudience && (role == RoleInvited || role == RoleBanned): // such a room lists only present members
+		return 0, v.err
 	case hidesAudience: // neither the work nor next may depend on the audience
 		prefix = appearedPrefix(room)
 	case isListed(stored):
