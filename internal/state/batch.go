@@ -52,10 +52,11 @@ func (s *State) NewBatch() *Batch {
 	b := &Batch{state: s, pebbleBatch: s.db.NewBatch(), meta: proto.CloneOf(s.meta)}
 	b.tx = tx{
 		reader: reader{
-			store:   s.db,
-			cache:   s.cache,
-			records: &s.scratch.records,
-			written: &writtenRecords{batch: b.pebbleBatch},
+			store:     s.db,
+			cache:     s.cache,
+			records:   &s.scratch.records,
+			written:   &writtenRecords{batch: b.pebbleBatch},
+			readCount: s.readCount,
 		},
 		batch: b,
 	}

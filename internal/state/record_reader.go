@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"runtime/debug"
+	"sync/atomic"
 
 	"github.com/cockroachdb/pebble/v2"
 	"google.golang.org/protobuf/proto"
@@ -23,6 +24,8 @@ type reader struct {
 	err       error
 	stopped   func() error // set by View.StopWhen
 	logTimeMS int64        // of the view or the command
+
+	readCount *atomic.Int64 // nil except in tests; see State.CountReads
 
 	// Only an open View has the next three fields.
 
@@ -90,6 +93,9 @@ func (r *reader) findChange(k []byte) *change {
 // canRead reports whether another record may be read. It is called once for
 // each record.
 func (r *reader) canRead() bool {
+	if r.readCount != nil {
+		r.readCount.Add(1)
+	}
 	if r.err == nil && r.stopped != nil {
 		r.err = r.stopped()
 	}

@@ -50,8 +50,14 @@ type State struct {
 	scratch       scratch
 	deletedRanges int // since the last flush for them
 
-	removals atomic.Uint64 // see Removals
+	removals  atomic.Uint64 // see Removals
+	readCount *atomic.Int64 // see CountReads
 }
+
+// CountReads makes all later views and commands add the records that they read
+// to count, whether these come from a cache or from the store. It is for tests,
+// which must call it before other goroutines use the State.
+func (s *State) CountReads(count *atomic.Int64) { s.readCount = count }
 
 // Removals counts how often, since [Open], a command has removed messages
 // because they had expired or their room was deleted. The count is not

@@ -46,7 +46,13 @@ func (s *State) NewView(release func()) (_ *View, err error) {
 	}
 
 	return &View{
-		reader:   reader{store: snapshot.Snapshot, shared: s.shared.records, applied: meta.Index, logTimeMS: meta.TimeMs},
+		reader: reader{
+			store:     snapshot.Snapshot,
+			shared:    s.shared.records,
+			applied:   meta.Index,
+			logTimeMS: meta.TimeMs,
+			readCount: s.readCount,
+		},
 		meta:     meta,
 		snapshot: snapshot,
 		names:    s.names,

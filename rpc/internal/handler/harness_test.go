@@ -71,7 +71,12 @@ func (discardLogger) Fatalf(f string, a ...any) { panic(fmt.Sprintf(f, a...)) }
 
 func newReplica(t testing.TB) *fakeReplica {
 	t.Helper()
-	db, err := pebble.Open("", &pebble.Options{FS: vfs.NewMem(), DisableWAL: true, Logger: discardLogger{}})
+	db, err := pebble.Open("", &pebble.Options{
+		FS:         vfs.NewMem(),
+		DisableWAL: true,
+		Logger:     discardLogger{},
+		CacheSize:  64 << 20, // the memtables of a large state would use up the default size
+	})
 	assert.NoError(t, err)
 	r := &fakeReplica{t: t, db: db, hub: fanout.NewHub(), applySlot: make(chan struct{}, 1)}
 	t.Cleanup(func() {
