@@ -31,6 +31,7 @@ const client = await build({
   ...common,
   entryPoints: { client: "script.ts", admin: "admin.ts" },
   outdir: dist,
+  plugins: [{ name: "schemas", setup: decodeSchemas }],
 });
 const ui = await build({
   ...common,
@@ -61,6 +62,20 @@ for (const name of ["client.js", ...chunks]) files.set(`${name}.br`, compress(fi
 rmSync(dist, { recursive: true, force: true });
 mkdirSync(`${dist}/ui`, { recursive: true });
 for (const [name, content] of files) writeFileSync(`${dist}/${name}`, content);
+
+/**
+ * The generated code has each schema in Base64, which hides its repeated names
+ * from compression. decodeSchemas puts the plain bytes into the bundle, which
+ * encodes them again when it loads.
+ */
+function decodeSchemas(b) {
+  const decode = (_, base64) => `fileDesc(/*@__PURE__*/ btoa(${JSON.stringify(atob(base64))})`;
+
+  b.onLoad({ filter: /_pb\.ts$/ }, ({ path }) => ({
+    contents: readFileSync(path, "utf8").replace(/fileDesc\("([^"]*)"/g, decode),
+    loader: "ts",
+  }));
+}
 
 /**
  * useServedClient lets the components share client.js with the application's

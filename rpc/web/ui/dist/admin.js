@@ -4,5 +4,1185 @@
   @connectrpc/connect-web: Apache-2.0
   @noble/hashes: MIT
 */
-var y;(function(e){e[e.Canceled=1]="Canceled",e[e.Unknown=2]="Unknown",e[e.InvalidArgument=3]="InvalidArgument",e[e.DeadlineExceeded=4]="DeadlineExceeded",e[e.NotFound=5]="NotFound",e[e.AlreadyExists=6]="AlreadyExists",e[e.PermissionDenied=7]="PermissionDenied",e[e.ResourceExhausted=8]="ResourceExhausted",e[e.FailedPrecondition=9]="FailedPrecondition",e[e.Aborted=10]="Aborted",e[e.OutOfRange=11]="OutOfRange",e[e.Unimplemented=12]="Unimplemented",e[e.Internal=13]="Internal",e[e.Unavailable=14]="Unavailable",e[e.DataLoss=15]="DataLoss",e[e.Unauthenticated=16]="Unauthenticated"})(y||(y={}));function ue(e,t){return e!==null&&typeof e=="object"&&"$typeName"in e&&typeof e.$typeName=="string"?t===void 0?!0:t.typeName===e.$typeName:!1}var m;(function(e){e[e.DOUBLE=1]="DOUBLE",e[e.FLOAT=2]="FLOAT",e[e.INT64=3]="INT64",e[e.UINT64=4]="UINT64",e[e.INT32=5]="INT32",e[e.FIXED64=6]="FIXED64",e[e.FIXED32=7]="FIXED32",e[e.BOOL=8]="BOOL",e[e.STRING=9]="STRING",e[e.BYTES=12]="BYTES",e[e.UINT32=13]="UINT32",e[e.SFIXED32=15]="SFIXED32",e[e.SFIXED64=16]="SFIXED64",e[e.SINT32=17]="SINT32",e[e.SINT64=18]="SINT64"})(m||(m={}));function Ge(){let e=this.buf,t=this.pos,o=0,n=0;for(let a=0;a<28;a+=7){let r=e[t++];if(o|=(r&127)<<a,(r&128)==0){this.pos=t,this.assertBounds(),this.varint64Lo=o,this.varint64Hi=n;return}}let s=e[t++];if(o|=(s&15)<<28,n=(s&112)>>4,(s&128)==0){this.pos=t,this.assertBounds(),this.varint64Lo=o,this.varint64Hi=n;return}for(let a=3;a<=31;a+=7){let r=e[t++];if(n|=(r&127)<<a,(r&128)==0){this.pos=t,this.assertBounds(),this.varint64Lo=o,this.varint64Hi=n;return}}throw new Error("invalid varint")}var H=4294967296;function le(e){let t=e[0]==="-";t&&(e=e.slice(1));let o=1e6,n=0,s=0;function a(r,i){let u=Number(e.slice(r,i));s*=o,n=n*o+u,n>=H&&(s=s+(n/H|0),n=n%H)}return a(-24,-18),a(-18,-12),a(-12,-6),a(-6),t?Ie(n,s):de(n,s)}function Ne(e,t){let o=de(e,t),n=o.hi&2147483648;n&&(o=Ie(o.lo,o.hi));let s=me(o.lo,o.hi);return n?"-"+s:s}function me(e,t){if({lo:e,hi:t}=Ct(e,t),t<=2097151)return String(H*t+e);let o=e&16777215,n=(e>>>24|t<<8)&16777215,s=t>>16&65535,a=o+n*6777216+s*6710656,r=n+s*8147497,i=s*2,u=1e7;return a>=u&&(r+=Math.floor(a/u),a%=u),r>=u&&(i+=Math.floor(r/u),r%=u),i.toString()+ye(r)+ye(a)}function Ct(e,t){return{lo:e>>>0,hi:t>>>0}}function de(e,t){return{lo:e|0,hi:t|0}}function Ie(e,t){return t=~t,e?e=~e+1:t+=1,de(e,t)}var ye=e=>{let t=String(e);return"0000000".slice(t.length)+t};function Ze(e,t){if(e>>>0<128){t.push(e);return}if(e>=0){for(;e>127;)t.push(e&127|128),e=e>>>7;t.push(e)}else{for(let o=0;o<9;o++)t.push(e&127|128),e=e>>7;t.push(1)}}function ve(){let e=this.buf[this.pos++];if((e&128)===0)return this.assertBounds(),e;let t=e&127;if(e=this.buf[this.pos++],t|=(e&127)<<7,(e&128)===0)return this.assertBounds(),t;if(e=this.buf[this.pos++],t|=(e&127)<<14,(e&128)===0)return this.assertBounds(),t;if(e=this.buf[this.pos++],t|=(e&127)<<21,(e&128)===0)return this.assertBounds(),t;e=this.buf[this.pos++],t|=(e&15)<<28;for(let o=5;(e&128)!==0&&o<10;o++)e=this.buf[this.pos++];if((e&128)!==0)throw new Error("invalid varint");return this.assertBounds(),t>>>0}var E=Wt();function Wt(){let e=new DataView(new ArrayBuffer(8));if(typeof BigInt=="function"&&typeof e.getBigInt64=="function"&&typeof e.getBigUint64=="function"&&typeof e.setBigInt64=="function"&&typeof e.setBigUint64=="function"&&(!!globalThis.Deno||!!globalThis.Bun||typeof process!="object"||typeof process.env!="object"||process.env.BUF_BIGINT_DISABLE!=="1")){let o=BigInt("-9223372036854775808"),n=BigInt("9223372036854775807"),s=BigInt("0"),a=BigInt("18446744073709551615");return{zero:BigInt(0),supported:!0,parse(r){let i=typeof r=="bigint"?r:BigInt(r);if(i>n||i<o)throw new Error(`invalid int64: ${r}`);return i},uParse(r){let i=typeof r=="bigint"?r:BigInt(r);if(i>a||i<s)throw new Error(`invalid uint64: ${r}`);return i},enc(r){return e.setBigInt64(0,this.parse(r),!0),{lo:e.getInt32(0,!0),hi:e.getInt32(4,!0)}},uEnc(r){return e.setBigInt64(0,this.uParse(r),!0),{lo:e.getInt32(0,!0),hi:e.getInt32(4,!0)}},dec(r,i){return e.setInt32(0,r,!0),e.setInt32(4,i,!0),e.getBigInt64(0,!0)},uDec(r,i){return e.setInt32(0,r,!0),e.setInt32(4,i,!0),e.getBigUint64(0,!0)}}}return{zero:"0",supported:!1,parse(o){return typeof o!="string"&&(o=o.toString()),Ve(o),o},uParse(o){return typeof o!="string"&&(o=o.toString()),Ye(o),o},enc(o){return typeof o!="string"&&(o=o.toString()),Ve(o),le(o)},uEnc(o){return typeof o!="string"&&(o=o.toString()),Ye(o),le(o)},dec(o,n){return Ne(o,n)},uDec(o,n){return me(o,n)}}}function Ve(e){if(!/^-?[0-9]+$/.test(e))throw new Error("invalid int64: "+e)}function Ye(e){if(!/^[0-9]+$/.test(e))throw new Error("invalid uint64: "+e)}function K(e,t){switch(e){case m.STRING:return"";case m.BOOL:return!1;case m.DOUBLE:case m.FLOAT:return 0;case m.INT64:case m.UINT64:case m.SFIXED64:case m.FIXED64:case m.SINT64:return t?"0":E.zero;case m.BYTES:return new Uint8Array(0);default:return 0}}function M(e,t){return Object.prototype.hasOwnProperty.call(e,t)&&e[t]!==void 0}function B(e,t,o){t==="__proto__"?Object.defineProperty(e,"__proto__",{value:o,writable:!0,enumerable:!0,configurable:!0}):e[t]=o}function w(e){return e!==null&&typeof e=="object"&&!Array.isArray(e)}function $(e){let t=e.fields[0];return Lt(e.typeName)&&t!==void 0&&t.fieldKind=="scalar"&&t.name=="value"&&t.number==1}var Ut=new Set(["google.protobuf.DoubleValue","google.protobuf.FloatValue","google.protobuf.Int64Value","google.protobuf.UInt64Value","google.protobuf.Int32Value","google.protobuf.UInt32Value","google.protobuf.BoolValue","google.protobuf.StringValue","google.protobuf.BytesValue"]);function Lt(e){return Ut.has(e)}var Tt=999,Jt=998,Me=2;function X(e,t){return ue(t,e)?t:Be(e)(t)}var xe=new WeakMap;function Be(e){let t=xe.get(e);return t===void 0&&(t=kt(e),xe.set(e,t)),t}var pe=0,Xe=1,Fe=2,Ce=3;function kt(e){let t=e.typeName,{properties:o,prototype:n}=Kt(e);return s=>{let a;n!==void 0?(a=Object.create(n),a.$typeName=t):a={$typeName:t};for(let r=0;r<o.length;r++){let i=o[r],u=i.name,c=s?.[u];switch(i.kind){case pe:c!=null?a[u]=i.convert!==void 0?i.convert(c):c:i.constant!==void 0&&(a[u]=i.constant);break;case Xe:a[u]=i.convert!==void 0&&Array.isArray(c)?c.map(i.convert):c??[];break;case Fe:if(i.convert===void 0||!w(c))a[u]=c??{};else{let l={},g=Object.keys(c);for(let h=0;h<g.length;h++)B(l,g[h],i.convert(c[g[h]]));a[u]=l}break;case Ce:{let l=c;if(l?.case!=null){let g=i.convert.get(l.case);if(g!==void 0){a[u]={case:l.case,value:g(l.value)};break}}a[u]={case:void 0};break}}}return a}}function Kt(e){var t,o;let n=[],s={},a=Dt(e);for(let r of e.members){let i=r.localName;if(r.kind=="oneof"){n.push({name:i,kind:Ce,constant:void 0,convert:wt(r)});continue}switch(r.fieldKind){case"message":{n.push({name:i,kind:pe,constant:void 0,convert:ee(r)});break}case"list":{n.push({name:i,kind:Xe,constant:void 0,convert:r.listKind=="message"?(t=ee(r))!==null&&t!==void 0?t:(u=>u):r.scalar==m.BYTES?D:void 0});break}case"map":{n.push({name:i,kind:Fe,constant:void 0,convert:r.mapKind=="message"?(o=ee(r))!==null&&o!==void 0?o:(u=>u):r.scalar==m.BYTES?D:void 0});break}default:{let u=Qt(r);n.push({name:i,kind:pe,constant:r.presence==Me?u:void 0,convert:r.fieldKind=="scalar"&&r.scalar==m.BYTES?D:void 0}),a&&(s[i]=u);break}}}return{properties:n,prototype:a?s:void 0}}function wt(e){let t=new Map;for(let o of e.fields){let n;o.fieldKind=="message"?n=ee(o):o.fieldKind=="scalar"&&o.scalar==m.BYTES&&(n=D),t.set(o.localName,n??(s=>s))}return t}function ee(e){if(e.fieldKind=="message"&&!e.oneof&&$(e.message))return e.message.fields[0].scalar==m.BYTES?D:void 0;if(e.message.typeName=="google.protobuf.Struct"&&e.parent.typeName!=="google.protobuf.Value")return;let t=e.message,o;return n=>!w(n)||ue(n,t)?n:(o??(o=Be(t)),o(n))}function D(e){return Array.isArray(e)?new Uint8Array(e):e}function Dt(e){switch(e.file.edition){case Tt:return!1;case Jt:return!0;default:return e.fields.some(t=>t.presence!=Me&&t.fieldKind!="message"&&!t.oneof)}}function Qt(e){let t=e.getDefaultValue();return t!==void 0?e.fieldKind=="scalar"&&e.longAsString?t.toString():t:e.fieldKind=="scalar"?K(e.scalar,e.longAsString):e.enum.values[0].number}var ge;function zt(e){var t;ge=Object.assign(Object.assign({},e),{encodeUtf8Into:(t=e.encodeUtf8Into)!==null&&t!==void 0?t:Ue(e.encodeUtf8.bind(e))})}function We(){if(!ge){let e=globalThis;if(!e.TextEncoder||!e.TextDecoder)throw new Error("encoding API missing: install TextEncoder and TextDecoder on globalThis");let t=new e.TextEncoder,o=new e.TextDecoder("utf-8",{ignoreBOM:!0}),n,s={encodeUtf8(r){return t.encode(r)},decodeUtf8(r,i){return i?(n||(n=new e.TextDecoder("utf-8",{fatal:!0,ignoreBOM:!0})),n.decode(r)):o.decode(r)},checkUtf8(r){try{return encodeURIComponent(r),!0}catch{return!1}}};t.encodeInto&&(s.encodeUtf8Into=t.encodeInto.bind(t));let a=String.prototype.isWellFormed;a&&(s.checkUtf8=r=>a.call(r)),zt(s)}return ge}function Ue(e){return(t,o)=>{let n=e(t);return o.set(n),{written:n.byteLength}}}var S;(function(e){e[e.Varint=0]="Varint",e[e.Bit64=1]="Bit64",e[e.LengthDelimited=2]="LengthDelimited",e[e.StartGroup=3]="StartGroup",e[e.EndGroup=4]="EndGroup",e[e.Bit32=5]="Bit32"})(S||(S={}));var _t=new Uint8Array(0),Yo=new DataView(_t.buffer),Ot=32;var F=class{constructor(t,o=We().decodeUtf8){this.decodeUtf8=o,this.varint64Lo=0,this.varint64Hi=0,this.varint64=Ge,this.uint32=ve,this.buf=t,this.len=t.length,this.pos=0,this.view=new DataView(t.buffer,t.byteOffset,t.byteLength)}tag(){let t=this.pos,o=this.uint32(),n=this.pos-t;if(n>5||n==5&&this.buf[this.pos-1]>15)throw new Error("illegal tag: varint overflows uint32");let s=o>>>3,a=o&7;if(s<=0||a>5)throw new Error("illegal tag: field no "+s+" wire type "+a);return[s,a]}skip(t,o,n=100){let s=this.pos;switch(t){case S.Varint:for(;this.buf[this.pos++]&128;);break;case S.Bit64:this.pos+=4;case S.Bit32:this.pos+=4;break;case S.LengthDelimited:let a=this.uint32();this.pos+=a;break;case S.StartGroup:if(n<=0)throw new Error("maximum recursion depth reached");for(;;){let[r,i]=this.tag();if(i===S.EndGroup){if(o!==void 0&&r!==o)throw new Error("invalid end group tag");break}this.skip(i,r,n-1)}break;default:throw new Error("cant skip wire type "+t)}return this.assertBounds(),this.buf.subarray(s,this.pos)}assertBounds(){if(this.pos>this.len)throw new RangeError("premature EOF")}int32(){return this.uint32()|0}sint32(){let t=this.uint32();return t>>>1^-(t&1)}int64(){return this.varint64(),E.dec(this.varint64Lo,this.varint64Hi)}uint64(){return this.varint64(),E.uDec(this.varint64Lo,this.varint64Hi)}sint64(){this.varint64();let t=this.varint64Lo,o=this.varint64Hi,n=-(t&1);return t=(t>>>1|(o&1)<<31)^n,o=o>>>1^n,E.dec(t,o)}bool(){let t=this.buf[this.pos];return t<128?(this.pos++,t!==0):(this.varint64(),this.varint64Lo!==0||this.varint64Hi!==0)}fixed32(){return this.view.getUint32((this.pos+=4)-4,!0)}sfixed32(){return this.view.getInt32((this.pos+=4)-4,!0)}fixed64(){return E.uDec(this.sfixed32(),this.sfixed32())}sfixed64(){return E.dec(this.sfixed32(),this.sfixed32())}float(){return this.view.getFloat32((this.pos+=4)-4,!0)}double(){return this.view.getFloat64((this.pos+=8)-8,!0)}bytes(){let t=this.uint32(),o=this.pos;return this.pos+=t,this.assertBounds(),this.buf.subarray(o,o+t)}string(t){let o=this.uint32(),n=this.pos;this.pos+=o,this.assertBounds();let s=this.buf;if(o<=Ot){let a=new Array(o);for(let r=0;r<o;r++){let i=s[n+r];if(i>127)return this.decodeUtf8(s.subarray(n,this.pos),t);a[r]=i}return String.fromCharCode.apply(String,a)}return this.decodeUtf8(s.subarray(n,this.pos),t)}};var jt=0;function te(e){if(qt(e))return{toMessage:o=>Le(o),toLocal:o=>Te(o)};if(e.fieldKind=="message"&&!e.oneof&&$(e.message)){let o=e.message,n=o.fields[0].localName;return{toMessage:s=>{let a=X(o);return s!==void 0&&(a[n]=s),a},toLocal:s=>s[n]}}let t=e.message;return{toMessage:o=>o===void 0?X(t):o,toLocal:o=>o}}function qt(e){return e.message.typeName=="google.protobuf.Struct"&&e.parent.typeName!="google.protobuf.Value"}function Le(e){let t={$typeName:"google.protobuf.Struct",fields:{}};if(w(e))for(let o of Object.keys(e))B(t.fields,o,ke(e[o]));return t}function Te(e){let t={};for(let o of Object.keys(e.fields))B(t,o,Je(e.fields[o]));return t}function Je(e){switch(e.kind.case){case"structValue":return Te(e.kind.value);case"listValue":return e.kind.value.values.map(Je);case"nullValue":case void 0:return null;default:return e.kind.value}}function ke(e){let t={$typeName:"google.protobuf.Value",kind:{case:void 0}};switch(typeof e){case"number":t.kind={case:"numberValue",value:e};break;case"string":t.kind={case:"stringValue",value:e};break;case"boolean":t.kind={case:"boolValue",value:e};break;case"object":if(e===null)t.kind={case:"nullValue",value:jt};else if(Array.isArray(e)){let o={$typeName:"google.protobuf.ListValue",values:[]};if(Array.isArray(e))for(let n of e)o.values.push(ke(n));t.kind={case:"listValue",value:o}}else t.kind={case:"structValue",value:Le(e)};break}return t}var Ke=Uint8Array.prototype.setFromBase64;function De(e){let t=e.length,o=t-(t+3>>2);(t&3)==0&&e[t-1]=="="&&(o-=e[t-2]=="="?2:1);let n=new Uint8Array(o),s=-1;if(Ke)try{let a=Ke.call(n,e);a.read==t&&(s=a.written)}catch{}return s<0&&(s=Pt(n,e)),s==o?n:n.subarray(0,s)}function Pt(e,t){let o=$t(),n=0,s=0,a,r=0;for(let i=0;i<t.length;i++){if(a=o[t.charCodeAt(i)],a===void 0)switch(t[i]){case"=":s=0;case`
-`:case"\r":case"	":case" ":continue;default:throw Error("invalid base64 string")}switch(s){case 0:r=a,s=1;break;case 1:e[n++]=r<<2|(a&48)>>4,r=a,s=2;break;case 2:e[n++]=(r&15)<<4|(a&60)>>2,r=a,s=3;break;case 3:e[n++]=(r&3)<<6|a,s=0;break}}if(s==1)throw Error("invalid base64 string");return n}var Wo=Uint8Array.prototype.toBase64;var ne,we,W;function Ht(e){return ne||(ne="ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/".split(""),we=ne.slice(0,-2).concat("-","_")),e=="url"?we:ne}function $t(){if(!W){W=[];let e=Ht("std");for(let t=0;t<e.length;t++)W[e[t].charCodeAt(0)]=t;W[45]=e.indexOf("+"),W[95]=e.indexOf("/")}return W}function U(e){let t=!1,o=[];for(let n=0;n<e.length;n++){let s=e.charAt(n);switch(s){case"_":t=!0;break;case"0":case"1":case"2":case"3":case"4":case"5":case"6":case"7":case"8":case"9":o.push(s),t=!1;break;default:t&&(t=!1,s=s.toUpperCase()),o.push(s);break}}return o.join("")}var en=new Set(["constructor","toString","toJSON","valueOf"]);function L(e){return en.has(e)?e+"$":e}function Q(e){for(let t of e.field)M(t,"jsonName")||(t.jsonName=U(t.name));e.nestedType.forEach(Q)}function Qe(e,t){let o=e.values.find(n=>n.name===t);if(!o)throw new Error(`cannot parse ${e} default value: ${t}`);return o.number}function ze(e,t){switch(e){case m.STRING:return t;case m.BYTES:{let o=tn(t);if(o===!1)throw new Error(`cannot parse ${m[e]} default value: ${t}`);return o}case m.INT64:case m.SFIXED64:case m.SINT64:return E.parse(t);case m.UINT64:case m.FIXED64:return E.uParse(t);case m.DOUBLE:case m.FLOAT:switch(t){case"inf":return Number.POSITIVE_INFINITY;case"-inf":return Number.NEGATIVE_INFINITY;case"nan":return Number.NaN;default:return parseFloat(t)}case m.BOOL:return t==="true";case m.INT32:case m.UINT32:case m.SINT32:case m.FIXED32:case m.SFIXED32:return parseInt(t,10)}}function tn(e){let t=[],o={tail:e,c:"",next(){return this.tail.length==0?!1:(this.c=this.tail[0],this.tail=this.tail.substring(1),!0)},take(n){if(this.tail.length>=n){let s=this.tail.substring(0,n);return this.tail=this.tail.substring(n),s}return!1}};for(;o.next();)switch(o.c){case"\\":if(o.next())switch(o.c){case"\\":t.push(o.c.charCodeAt(0));break;case"b":t.push(8);break;case"f":t.push(12);break;case"n":t.push(10);break;case"r":t.push(13);break;case"t":t.push(9);break;case"v":t.push(11);break;case"0":case"1":case"2":case"3":case"4":case"5":case"6":case"7":{let n=o.c,s=o.take(2);if(s===!1)return!1;let a=parseInt(n+s,8);if(Number.isNaN(a))return!1;t.push(a);break}case"x":{let n=o.c,s=o.take(2);if(s===!1)return!1;let a=parseInt(n+s,16);if(Number.isNaN(a))return!1;t.push(a);break}case"u":{let n=o.c,s=o.take(4);if(s===!1)return!1;let a=parseInt(n+s,16);if(Number.isNaN(a))return!1;let r=new Uint8Array(4);new DataView(r.buffer).setInt32(0,a,!0),t.push(r[0],r[1],r[2],r[3]);break}case"U":{let n=o.c,s=o.take(8);if(s===!1)return!1;let a=E.uEnc(n+s),r=new Uint8Array(8),i=new DataView(r.buffer);i.setInt32(0,a.lo,!0),i.setInt32(4,a.hi,!0),t.push(r[0],r[1],r[2],r[3],r[4],r[5],r[6],r[7]);break}}break;default:t.push(o.c.charCodeAt(0))}return new Uint8Array(t)}function*oe(e){switch(e.kind){case"file":for(let t of e.messages)yield t,yield*oe(t);yield*e.enums,yield*e.services,yield*e.extensions;break;case"message":for(let t of e.nestedMessages)yield t,yield*oe(t);yield*e.nestedEnums,yield*e.nestedExtensions;break}}function se(e,t){return nn([e,t])}function nn(e,t){let o=on();if(!e.length)return o;if("$typeName"in e[0]&&e[0].$typeName=="google.protobuf.FileDescriptorSet"){for(let n of e[0].file)t?.(n),qe(n,o);return o}if("$typeName"in e[0]){let r=function(i){let u=[];for(let c of i.dependency){if(o.getFile(c)!=null||a.has(c))continue;let l=s(c);if(!l)throw new Error(`Unable to resolve ${c}, imported by ${i.name}`);"kind"in l?o.addFile(l,!1,!0):(a.add(l.name),u.push(l))}return u.concat(...u.map(r))},n=e[0],s=e[1],a=new Set;for(let i of[n,...r(n)].reverse())t?.(i),qe(i,o)}else for(let n of e)for(let s of n.files)o.addFile(s);return o}function on(){let e=new Map,t=new Map,o=new Map;return{kind:"registry",types:e,extendees:t,[Symbol.iterator](){return e.values()},get files(){return o.values()},addFile(n,s,a){if(o.set(n.proto.name,n),!s)for(let r of oe(n))this.add(r);if(a)for(let r of n.dependencies)this.addFile(r,s,a)},add(n){if(n.kind=="extension"){let s=t.get(n.extendee.typeName);s||t.set(n.extendee.typeName,s=new Map),s.set(n.number,n)}e.set(n.typeName,n)},get(n){return e.get(n)},getFile(n){return o.get(n)},getMessage(n){let s=e.get(n);return s?.kind=="message"?s:void 0},getEnum(n){let s=e.get(n);return s?.kind=="enum"?s:void 0},getExtension(n){let s=e.get(n);return s?.kind=="extension"?s:void 0},getExtensionFor(n,s){var a;return(a=t.get(n.typeName))===null||a===void 0?void 0:a.get(s)},getService(n){let s=e.get(n);return s?.kind=="service"?s:void 0}}}var sn=998,an=999,rn=9999,cn=9,_=10,z=11,un=12,_e=14,Se=3,ln=2,Oe=1,mn=0,he=1,je=2,dn=3,pn=1,gn=2,hn=1,fn=2;var Rn=1002,He={998:{fieldPresence:1,enumType:2,repeatedFieldEncoding:2,utf8Validation:3,messageEncoding:1,jsonFormat:2,enforceNamingStyle:2,defaultSymbolVisibility:1,enforceProtoLimits:1},999:{fieldPresence:2,enumType:1,repeatedFieldEncoding:1,utf8Validation:2,messageEncoding:1,jsonFormat:1,enforceNamingStyle:2,defaultSymbolVisibility:1,enforceProtoLimits:1},1e3:{fieldPresence:1,enumType:1,repeatedFieldEncoding:1,utf8Validation:2,messageEncoding:1,jsonFormat:1,enforceNamingStyle:2,defaultSymbolVisibility:1,enforceProtoLimits:1},1001:{fieldPresence:1,enumType:1,repeatedFieldEncoding:1,utf8Validation:2,messageEncoding:1,jsonFormat:1,enforceNamingStyle:1,defaultSymbolVisibility:2,enforceProtoLimits:1},1002:{fieldPresence:1,enumType:1,repeatedFieldEncoding:1,utf8Validation:2,messageEncoding:1,jsonFormat:1,enforceNamingStyle:3,defaultSymbolVisibility:4,enforceProtoLimits:2}};function qe(e,t){var o,n;let s={kind:"file",proto:e,deprecated:(n=(o=e.options)===null||o===void 0?void 0:o.deprecated)!==null&&n!==void 0?n:!1,edition:En(e),name:e.name.replace(/\.proto$/,""),dependencies:yn(e,t),enums:[],messages:[],extensions:[],services:[],toString(){return`file ${e.name}`}},a=new Map,r={get(i){return a.get(i)},add(i){var u;G(((u=i.proto.options)===null||u===void 0?void 0:u.mapEntry)===!0),a.set(i.typeName,i)}};for(let i of e.enumType)$e(i,s,void 0,t);for(let i of e.messageType)et(i,s,void 0,t,r);for(let i of e.service)bn(i,s,t);fe(s,t);for(let i of a.values())Re(i,t,r);for(let i of s.messages)Re(i,t,r),fe(i,t);t.addFile(s,!0)}function fe(e,t){switch(e.kind){case"file":for(let o of e.proto.extension){let n=be(o,e,t);e.extensions.push(n),t.add(n)}break;case"message":for(let o of e.proto.extension){let n=be(o,e,t);e.nestedExtensions.push(n),t.add(n)}for(let o of e.nestedMessages)fe(o,t);break}}function Re(e,t,o){let n=e.proto.oneofDecl.map(a=>An(a,e)),s=new Set;for(let a of e.proto.field){let r=Zn(a,n),i=be(a,e,t,r,o);e.fields.push(i),e.field[i.localName]=i,r===void 0?e.members.push(i):(r.fields.push(i),s.has(r)||(s.add(r),e.members.push(r)))}for(let a of n.filter(r=>s.has(r)))e.oneofs.push(a);for(let a of e.nestedMessages)Re(a,t,o)}function $e(e,t,o,n){var s,a,r,i,u,c,l,g,h;let d=Gn(e.name,e.value),p={kind:"enum",proto:e,deprecated:(a=(s=e.options)===null||s===void 0?void 0:s.deprecated)!==null&&a!==void 0?a:!1,file:t,parent:o,open:!0,name:e.name,typeName:ae(e,o,t),value:{},values:[],sharedPrefix:d,toString(){return`enum ${this.typeName}`}};p.open=xn(p),n.add(p);for(let f of e.value){let R=f.name,Z={kind:"enum_value",proto:f,deprecated:(i=(r=f.options)===null||r===void 0?void 0:r.deprecated)!==null&&i!==void 0?i:!1,parent:p,name:R,localName:L(d==null?R:R.substring(d.length)),number:f.number,jsonName:(u=Nn(f))!==null&&u!==void 0?u:R,toString(){return`enum value ${p.typeName}.${R}`}};p.values.push(Z),(c=(g=p.value)[h=f.number])!==null&&c!==void 0||(g[h]=Z)}((l=o?.nestedEnums)!==null&&l!==void 0?l:t.enums).push(p)}function et(e,t,o,n,s){var a,r,i,u;let c={kind:"message",proto:e,deprecated:(r=(a=e.options)===null||a===void 0?void 0:a.deprecated)!==null&&r!==void 0?r:!1,file:t,parent:o,name:e.name,typeName:ae(e,o,t),fields:[],field:{},oneofs:[],members:[],nestedEnums:[],nestedMessages:[],nestedExtensions:[],toString(){return`message ${this.typeName}`}};((i=e.options)===null||i===void 0?void 0:i.mapEntry)===!0?s.add(c):(((u=o?.nestedMessages)!==null&&u!==void 0?u:t.messages).push(c),n.add(c));for(let l of e.enumType)$e(l,t,c,n);for(let l of e.nestedType)et(l,t,c,n,s)}function bn(e,t,o){var n,s;let a={kind:"service",proto:e,deprecated:(s=(n=e.options)===null||n===void 0?void 0:n.deprecated)!==null&&s!==void 0?s:!1,file:t,name:e.name,typeName:ae(e,void 0,t),methods:[],method:{},toString(){return`service ${this.typeName}`}};t.services.push(a),o.add(a);for(let r of e.method){let i=Sn(r,a,o);a.methods.push(i),a.method[i.localName]=i}}function Sn(e,t,o){var n,s,a,r;let i;e.clientStreaming&&e.serverStreaming?i="bidi_streaming":e.clientStreaming?i="client_streaming":e.serverStreaming?i="server_streaming":i="unary";let u=o.getMessage(v(e.inputType)),c=o.getMessage(v(e.outputType));G(u,`invalid MethodDescriptorProto: input_type ${e.inputType} not found`),G(c,`invalid MethodDescriptorProto: output_type ${e.inputType} not found`);let l=e.name;return{kind:"rpc",proto:e,deprecated:(s=(n=e.options)===null||n===void 0?void 0:n.deprecated)!==null&&s!==void 0?s:!1,parent:t,name:l,localName:L(l.length?L(l[0].toLowerCase()+l.substring(1)):l),methodKind:i,input:u,output:c,idempotency:(r=(a=e.options)===null||a===void 0?void 0:a.idempotencyLevel)!==null&&r!==void 0?r:mn,toString(){return`rpc ${t.typeName}.${l}`}}}function An(e,t){return{kind:"oneof",proto:e,deprecated:!1,parent:t,fields:[],name:e.name,localName:L(U(e.name)),toString(){return`oneof ${t.typeName}.${this.name}`}}}function be(e,t,o,n,s){var a,r,i;let u=s===void 0,c={kind:"field",proto:e,deprecated:(r=(a=e.options)===null||a===void 0?void 0:a.deprecated)!==null&&r!==void 0?r:!1,name:e.name,number:e.number,scalar:void 0,message:void 0,enum:void 0,presence:vn(e,n,u,t),utf8Validation:Mn(e,t),listKind:void 0,mapKind:void 0,mapKey:void 0,delimitedEncoding:void 0,packed:void 0,longAsString:!1,getDefaultValue:void 0},l;if(u){let p=t.kind=="file"?t:t.file,f=t.kind=="file"?void 0:t,R=ae(e,f,p);c.kind="extension",c.file=p,c.parent=f,c.oneof=void 0,c.typeName=R,c.jsonName=`[${R}]`,l=()=>`extension ${R}`;let Z=o.getMessage(v(e.extendee));G(Z,`invalid FieldDescriptorProto: extendee ${e.extendee} not found`),c.extendee=Z}else{let p=t;G(p.kind=="message"),c.parent=p,c.oneof=n,c.localName=n?U(e.name):L(U(e.name)),c.jsonName=e.jsonName,l=()=>`field ${p.typeName}.${e.name}`}Object.defineProperty(c,"toString",{value:l,writable:!0,enumerable:!0,configurable:!0});let g=e.label,h=e.type,d=(i=e.options)===null||i===void 0?void 0:i.jstype;if(g===Se){let p=h==z?s?.get(v(e.typeName)):void 0;if(p){c.fieldKind="map";let{key:f,value:R}=Yn(p);return c.mapKey=f.scalar,c.mapKind=R.fieldKind,c.message=R.message,c.delimitedEncoding=!1,c.enum=R.enum,c.scalar=R.scalar,c}switch(c.fieldKind="list",h){case z:case _:c.listKind="message",c.message=o.getMessage(v(e.typeName)),G(c.message),c.delimitedEncoding=Pe(e,t);break;case _e:c.listKind="enum",c.enum=o.getEnum(v(e.typeName)),G(c.enum);break;default:c.listKind="scalar",c.scalar=h,c.longAsString=d==Oe;break}return c.packed=Vn(e,t),c}switch(h){case z:case _:c.fieldKind="message",c.message=o.getMessage(v(e.typeName)),G(c.message,`invalid FieldDescriptorProto: type_name ${e.typeName} not found`),c.delimitedEncoding=Pe(e,t),c.getDefaultValue=()=>{};break;case _e:{let p=o.getEnum(v(e.typeName));G(p!==void 0,`invalid FieldDescriptorProto: type_name ${e.typeName} not found`),c.fieldKind="enum",c.enum=o.getEnum(v(e.typeName)),c.getDefaultValue=()=>M(e,"defaultValue")?Qe(p,e.defaultValue):void 0;break}default:{c.fieldKind="scalar",c.scalar=h,c.longAsString=d==Oe,c.getDefaultValue=()=>M(e,"defaultValue")?ze(h,e.defaultValue):void 0;break}}return c}function En(e){switch(e.syntax){case"":case"proto2":return sn;case"proto3":return an;case"editions":if(e.edition===rn)return Rn;if(e.edition in He)return e.edition;throw new Error(`${e.name}: unsupported edition`);default:throw new Error(`${e.name}: unsupported syntax "${e.syntax}"`)}}function yn(e,t){return e.dependency.map(o=>{let n=t.getFile(o);if(!n)throw new Error(`Cannot find ${o}, imported by ${e.name}`);return n})}function Gn(e,t){let o=In(e)+"_";for(let n of t){if(!n.name.toLowerCase().startsWith(o))return;let s=n.name.substring(o.length);if(s.length==0||/^\d/.test(s))return}return o}function Nn(e){var t,o;let a;for(let r of(o=(t=e.options)===null||t===void 0?void 0:t.$unknown)!==null&&o!==void 0?o:[]){if(r.no!==998||r.wireType!==S.LengthDelimited)continue;let i=new F(new F(r.data).bytes());for(;i.pos<i.len;){let[u,c]=i.tag();u===1&&c===S.LengthDelimited?a=i.string():i.skip(c,u)}}return a}function In(e){return(e.substring(0,1)+e.substring(1).replace(/[A-Z]/g,t=>"_"+t)).toLowerCase()}function ae(e,t,o){let n;return t?n=`${t.typeName}.${e.name}`:o.proto.package.length>0?n=`${o.proto.package}.${e.name}`:n=`${e.name}`,n}function v(e){return e.startsWith(".")?e.substring(1):e}function Zn(e,t){if(!M(e,"oneofIndex")||e.proto3Optional)return;let o=t[e.oneofIndex];return G(o,`invalid FieldDescriptorProto: oneof #${e.oneofIndex} for field #${e.number} not found`),o}function vn(e,t,o,n){if(e.label==ln)return dn;if(e.label==Se)return je;if(t||e.proto3Optional||o)return he;let s=C("fieldPresence",{proto:e,parent:n});return s==je&&(e.type==z||e.type==_)?he:s}function Vn(e,t){if(e.label!=Se)return!1;switch(e.type){case cn:case un:case _:case z:return!1}let o=e.options;return o&&M(o,"packed")?o.packed:pn==C("repeatedFieldEncoding",{proto:e,parent:t})}function Yn(e){let t=e.fields.find(n=>n.number===1),o=e.fields.find(n=>n.number===2);return G(t&&t.fieldKind=="scalar"&&t.scalar!=m.BYTES&&t.scalar!=m.FLOAT&&t.scalar!=m.DOUBLE&&o&&o.fieldKind!="list"&&o.fieldKind!="map"),{key:t,value:o}}function xn(e){var t;return hn==C("enumType",{proto:e.proto,parent:(t=e.parent)!==null&&t!==void 0?t:e.file})}function Pe(e,t){return e.type==_?!0:gn==C("messageEncoding",{proto:e,parent:t})}function Mn(e,t){return fn==C("utf8Validation",{proto:e,parent:t})}function C(e,t){var o,n;let s=(o=t.proto.options)===null||o===void 0?void 0:o.features;if(s){let a=s[e];if(a!=0)return a}if("kind"in t){if(t.kind=="message")return C(e,(n=t.parent)!==null&&n!==void 0?n:t.file);let a=He[t.edition];if(!a)throw new Error(`feature default for edition ${t.edition} not found`);return a[e]}return C(e,t.parent)}function G(e,t){if(!e)throw new Error(t)}function tt(e){let t=Bn(e);return t.messageType.forEach(Q),se(t,()=>{}).getFile(t.name)}function Bn(e){return Object.assign(Object.create({syntax:"",edition:0}),Object.assign(Object.assign({$typeName:"google.protobuf.FileDescriptorProto",dependency:[],publicDependency:[],weakDependency:[],optionDependency:[],service:[],extension:[]},e),{messageType:e.messageType.map(nt),enumType:e.enumType.map(ot)}))}function nt(e){var t,o,n,s,a,r,i,u;return Object.assign(Object.create({visibility:0}),{$typeName:"google.protobuf.DescriptorProto",name:e.name,field:(o=(t=e.field)===null||t===void 0?void 0:t.map(Xn))!==null&&o!==void 0?o:[],extension:[],nestedType:(s=(n=e.nestedType)===null||n===void 0?void 0:n.map(nt))!==null&&s!==void 0?s:[],enumType:(r=(a=e.enumType)===null||a===void 0?void 0:a.map(ot))!==null&&r!==void 0?r:[],extensionRange:(u=(i=e.extensionRange)===null||i===void 0?void 0:i.map(l=>Object.assign({$typeName:"google.protobuf.DescriptorProto.ExtensionRange"},l)))!==null&&u!==void 0?u:[],oneofDecl:[],reservedRange:[],reservedName:[]})}function Xn(e){return Object.assign(Object.create({label:1,typeName:"",extendee:"",defaultValue:"",oneofIndex:0,jsonName:"",proto3Optional:!1}),Object.assign(Object.assign({$typeName:"google.protobuf.FieldDescriptorProto"},e),{options:e.options?Fn(e.options):void 0}))}function Fn(e){var t,o,n;return Object.assign(Object.create({ctype:0,packed:!1,jstype:0,lazy:!1,unverifiedLazy:!1,deprecated:!1,weak:!1,debugRedact:!1,retention:0}),Object.assign(Object.assign({$typeName:"google.protobuf.FieldOptions"},e),{targets:(t=e.targets)!==null&&t!==void 0?t:[],editionDefaults:(n=(o=e.editionDefaults)===null||o===void 0?void 0:o.map(a=>Object.assign({$typeName:"google.protobuf.FieldOptions.EditionDefault"},a)))!==null&&n!==void 0?n:[],uninterpretedOption:[]}))}function ot(e){return Object.assign(Object.create({visibility:0}),{$typeName:"google.protobuf.EnumDescriptorProto",name:e.name,reservedName:[],reservedRange:[],value:e.value.map(o=>Object.assign({$typeName:"google.protobuf.EnumValueDescriptorProto"},o))})}function N(e,t,...o){return o.reduce((n,s)=>n.nestedMessages[s],e.messages[t])}var Cn=tt({name:"google/protobuf/descriptor.proto",package:"google.protobuf",messageType:[{name:"FileDescriptorSet",field:[{name:"file",number:1,type:11,label:3,typeName:".google.protobuf.FileDescriptorProto"}],extensionRange:[{start:536e6,end:536000001}]},{name:"FileDescriptorProto",field:[{name:"name",number:1,type:9,label:1},{name:"package",number:2,type:9,label:1},{name:"dependency",number:3,type:9,label:3},{name:"public_dependency",number:10,type:5,label:3},{name:"weak_dependency",number:11,type:5,label:3},{name:"option_dependency",number:15,type:9,label:3},{name:"message_type",number:4,type:11,label:3,typeName:".google.protobuf.DescriptorProto"},{name:"enum_type",number:5,type:11,label:3,typeName:".google.protobuf.EnumDescriptorProto"},{name:"service",number:6,type:11,label:3,typeName:".google.protobuf.ServiceDescriptorProto"},{name:"extension",number:7,type:11,label:3,typeName:".google.protobuf.FieldDescriptorProto"},{name:"options",number:8,type:11,label:1,typeName:".google.protobuf.FileOptions"},{name:"source_code_info",number:9,type:11,label:1,typeName:".google.protobuf.SourceCodeInfo"},{name:"syntax",number:12,type:9,label:1},{name:"edition",number:14,type:14,label:1,typeName:".google.protobuf.Edition"}]},{name:"DescriptorProto",field:[{name:"name",number:1,type:9,label:1},{name:"field",number:2,type:11,label:3,typeName:".google.protobuf.FieldDescriptorProto"},{name:"extension",number:6,type:11,label:3,typeName:".google.protobuf.FieldDescriptorProto"},{name:"nested_type",number:3,type:11,label:3,typeName:".google.protobuf.DescriptorProto"},{name:"enum_type",number:4,type:11,label:3,typeName:".google.protobuf.EnumDescriptorProto"},{name:"extension_range",number:5,type:11,label:3,typeName:".google.protobuf.DescriptorProto.ExtensionRange"},{name:"oneof_decl",number:8,type:11,label:3,typeName:".google.protobuf.OneofDescriptorProto"},{name:"options",number:7,type:11,label:1,typeName:".google.protobuf.MessageOptions"},{name:"reserved_range",number:9,type:11,label:3,typeName:".google.protobuf.DescriptorProto.ReservedRange"},{name:"reserved_name",number:10,type:9,label:3},{name:"visibility",number:11,type:14,label:1,typeName:".google.protobuf.SymbolVisibility"}],nestedType:[{name:"ExtensionRange",field:[{name:"start",number:1,type:5,label:1},{name:"end",number:2,type:5,label:1},{name:"options",number:3,type:11,label:1,typeName:".google.protobuf.ExtensionRangeOptions"}]},{name:"ReservedRange",field:[{name:"start",number:1,type:5,label:1},{name:"end",number:2,type:5,label:1}]}]},{name:"ExtensionRangeOptions",field:[{name:"uninterpreted_option",number:999,type:11,label:3,typeName:".google.protobuf.UninterpretedOption"},{name:"declaration",number:2,type:11,label:3,typeName:".google.protobuf.ExtensionRangeOptions.Declaration",options:{retention:2}},{name:"features",number:50,type:11,label:1,typeName:".google.protobuf.FeatureSet"},{name:"verification",number:3,type:14,label:1,typeName:".google.protobuf.ExtensionRangeOptions.VerificationState",defaultValue:"UNVERIFIED",options:{retention:2}}],nestedType:[{name:"Declaration",field:[{name:"number",number:1,type:5,label:1},{name:"full_name",number:2,type:9,label:1},{name:"type",number:3,type:9,label:1},{name:"reserved",number:5,type:8,label:1},{name:"repeated",number:6,type:8,label:1}]}],enumType:[{name:"VerificationState",value:[{name:"DECLARATION",number:0},{name:"UNVERIFIED",number:1}]}],extensionRange:[{start:990,end:999},{start:1e3,end:536870912}]},{name:"FieldDescriptorProto",field:[{name:"name",number:1,type:9,label:1},{name:"number",number:3,type:5,label:1},{name:"label",number:4,type:14,label:1,typeName:".google.protobuf.FieldDescriptorProto.Label"},{name:"type",number:5,type:14,label:1,typeName:".google.protobuf.FieldDescriptorProto.Type"},{name:"type_name",number:6,type:9,label:1},{name:"extendee",number:2,type:9,label:1},{name:"default_value",number:7,type:9,label:1},{name:"oneof_index",number:9,type:5,label:1},{name:"json_name",number:10,type:9,label:1},{name:"options",number:8,type:11,label:1,typeName:".google.protobuf.FieldOptions"},{name:"proto3_optional",number:17,type:8,label:1}],enumType:[{name:"Type",value:[{name:"TYPE_DOUBLE",number:1},{name:"TYPE_FLOAT",number:2},{name:"TYPE_INT64",number:3},{name:"TYPE_UINT64",number:4},{name:"TYPE_INT32",number:5},{name:"TYPE_FIXED64",number:6},{name:"TYPE_FIXED32",number:7},{name:"TYPE_BOOL",number:8},{name:"TYPE_STRING",number:9},{name:"TYPE_GROUP",number:10},{name:"TYPE_MESSAGE",number:11},{name:"TYPE_BYTES",number:12},{name:"TYPE_UINT32",number:13},{name:"TYPE_ENUM",number:14},{name:"TYPE_SFIXED32",number:15},{name:"TYPE_SFIXED64",number:16},{name:"TYPE_SINT32",number:17},{name:"TYPE_SINT64",number:18}]},{name:"Label",value:[{name:"LABEL_OPTIONAL",number:1},{name:"LABEL_REPEATED",number:3},{name:"LABEL_REQUIRED",number:2}]}]},{name:"OneofDescriptorProto",field:[{name:"name",number:1,type:9,label:1},{name:"options",number:2,type:11,label:1,typeName:".google.protobuf.OneofOptions"}]},{name:"EnumDescriptorProto",field:[{name:"name",number:1,type:9,label:1},{name:"value",number:2,type:11,label:3,typeName:".google.protobuf.EnumValueDescriptorProto"},{name:"options",number:3,type:11,label:1,typeName:".google.protobuf.EnumOptions"},{name:"reserved_range",number:4,type:11,label:3,typeName:".google.protobuf.EnumDescriptorProto.EnumReservedRange"},{name:"reserved_name",number:5,type:9,label:3},{name:"visibility",number:6,type:14,label:1,typeName:".google.protobuf.SymbolVisibility"}],nestedType:[{name:"EnumReservedRange",field:[{name:"start",number:1,type:5,label:1},{name:"end",number:2,type:5,label:1}]}]},{name:"EnumValueDescriptorProto",field:[{name:"name",number:1,type:9,label:1},{name:"number",number:2,type:5,label:1},{name:"options",number:3,type:11,label:1,typeName:".google.protobuf.EnumValueOptions"}]},{name:"ServiceDescriptorProto",field:[{name:"name",number:1,type:9,label:1},{name:"method",number:2,type:11,label:3,typeName:".google.protobuf.MethodDescriptorProto"},{name:"options",number:3,type:11,label:1,typeName:".google.protobuf.ServiceOptions"}]},{name:"MethodDescriptorProto",field:[{name:"name",number:1,type:9,label:1},{name:"input_type",number:2,type:9,label:1},{name:"output_type",number:3,type:9,label:1},{name:"options",number:4,type:11,label:1,typeName:".google.protobuf.MethodOptions"},{name:"client_streaming",number:5,type:8,label:1,defaultValue:"false"},{name:"server_streaming",number:6,type:8,label:1,defaultValue:"false"}]},{name:"FileOptions",field:[{name:"java_package",number:1,type:9,label:1},{name:"java_outer_classname",number:8,type:9,label:1},{name:"java_multiple_files",number:10,type:8,label:1,defaultValue:"false",options:{}},{name:"java_generate_equals_and_hash",number:20,type:8,label:1,options:{deprecated:!0}},{name:"java_string_check_utf8",number:27,type:8,label:1,defaultValue:"false"},{name:"optimize_for",number:9,type:14,label:1,typeName:".google.protobuf.FileOptions.OptimizeMode",defaultValue:"SPEED"},{name:"go_package",number:11,type:9,label:1},{name:"cc_generic_services",number:16,type:8,label:1,defaultValue:"false"},{name:"java_generic_services",number:17,type:8,label:1,defaultValue:"false"},{name:"py_generic_services",number:18,type:8,label:1,defaultValue:"false"},{name:"deprecated",number:23,type:8,label:1,defaultValue:"false"},{name:"cc_enable_arenas",number:31,type:8,label:1,defaultValue:"true",options:{}},{name:"objc_class_prefix",number:36,type:9,label:1},{name:"csharp_namespace",number:37,type:9,label:1},{name:"swift_prefix",number:39,type:9,label:1},{name:"php_class_prefix",number:40,type:9,label:1},{name:"php_namespace",number:41,type:9,label:1},{name:"php_metadata_namespace",number:44,type:9,label:1},{name:"ruby_package",number:45,type:9,label:1},{name:"features",number:50,type:11,label:1,typeName:".google.protobuf.FeatureSet"},{name:"uninterpreted_option",number:999,type:11,label:3,typeName:".google.protobuf.UninterpretedOption"}],enumType:[{name:"OptimizeMode",value:[{name:"SPEED",number:1},{name:"CODE_SIZE",number:2},{name:"LITE_RUNTIME",number:3}]}],extensionRange:[{start:990,end:999},{start:1e3,end:536870912}]},{name:"MessageOptions",field:[{name:"message_set_wire_format",number:1,type:8,label:1,defaultValue:"false"},{name:"no_standard_descriptor_accessor",number:2,type:8,label:1,defaultValue:"false"},{name:"deprecated",number:3,type:8,label:1,defaultValue:"false"},{name:"map_entry",number:7,type:8,label:1},{name:"deprecated_legacy_json_field_conflicts",number:11,type:8,label:1,options:{deprecated:!0}},{name:"features",number:12,type:11,label:1,typeName:".google.protobuf.FeatureSet"},{name:"uninterpreted_option",number:999,type:11,label:3,typeName:".google.protobuf.UninterpretedOption"}],extensionRange:[{start:990,end:999},{start:1e3,end:536870912}]},{name:"FieldOptions",field:[{name:"ctype",number:1,type:14,label:1,typeName:".google.protobuf.FieldOptions.CType",defaultValue:"STRING"},{name:"packed",number:2,type:8,label:1},{name:"jstype",number:6,type:14,label:1,typeName:".google.protobuf.FieldOptions.JSType",defaultValue:"JS_NORMAL"},{name:"lazy",number:5,type:8,label:1,defaultValue:"false"},{name:"unverified_lazy",number:15,type:8,label:1,defaultValue:"false"},{name:"deprecated",number:3,type:8,label:1,defaultValue:"false"},{name:"weak",number:10,type:8,label:1,defaultValue:"false",options:{deprecated:!0}},{name:"debug_redact",number:16,type:8,label:1,defaultValue:"false"},{name:"retention",number:17,type:14,label:1,typeName:".google.protobuf.FieldOptions.OptionRetention"},{name:"targets",number:19,type:14,label:3,typeName:".google.protobuf.FieldOptions.OptionTargetType"},{name:"edition_defaults",number:20,type:11,label:3,typeName:".google.protobuf.FieldOptions.EditionDefault"},{name:"features",number:21,type:11,label:1,typeName:".google.protobuf.FeatureSet"},{name:"feature_support",number:22,type:11,label:1,typeName:".google.protobuf.FieldOptions.FeatureSupport"},{name:"uninterpreted_option",number:999,type:11,label:3,typeName:".google.protobuf.UninterpretedOption"}],nestedType:[{name:"EditionDefault",field:[{name:"edition",number:3,type:14,label:1,typeName:".google.protobuf.Edition"},{name:"value",number:2,type:9,label:1}]},{name:"FeatureSupport",field:[{name:"edition_introduced",number:1,type:14,label:1,typeName:".google.protobuf.Edition"},{name:"edition_deprecated",number:2,type:14,label:1,typeName:".google.protobuf.Edition"},{name:"deprecation_warning",number:3,type:9,label:1},{name:"edition_removed",number:4,type:14,label:1,typeName:".google.protobuf.Edition"},{name:"removal_error",number:5,type:9,label:1}]}],enumType:[{name:"CType",value:[{name:"STRING",number:0},{name:"CORD",number:1},{name:"STRING_PIECE",number:2}]},{name:"JSType",value:[{name:"JS_NORMAL",number:0},{name:"JS_STRING",number:1},{name:"JS_NUMBER",number:2}]},{name:"OptionRetention",value:[{name:"RETENTION_UNKNOWN",number:0},{name:"RETENTION_RUNTIME",number:1},{name:"RETENTION_SOURCE",number:2}]},{name:"OptionTargetType",value:[{name:"TARGET_TYPE_UNKNOWN",number:0},{name:"TARGET_TYPE_FILE",number:1},{name:"TARGET_TYPE_EXTENSION_RANGE",number:2},{name:"TARGET_TYPE_MESSAGE",number:3},{name:"TARGET_TYPE_FIELD",number:4},{name:"TARGET_TYPE_ONEOF",number:5},{name:"TARGET_TYPE_ENUM",number:6},{name:"TARGET_TYPE_ENUM_ENTRY",number:7},{name:"TARGET_TYPE_SERVICE",number:8},{name:"TARGET_TYPE_METHOD",number:9}]}],extensionRange:[{start:990,end:999},{start:1e3,end:536870912}]},{name:"OneofOptions",field:[{name:"features",number:1,type:11,label:1,typeName:".google.protobuf.FeatureSet"},{name:"uninterpreted_option",number:999,type:11,label:3,typeName:".google.protobuf.UninterpretedOption"}],extensionRange:[{start:990,end:999},{start:1e3,end:536870912}]},{name:"EnumOptions",field:[{name:"allow_alias",number:2,type:8,label:1},{name:"deprecated",number:3,type:8,label:1,defaultValue:"false"},{name:"deprecated_legacy_json_field_conflicts",number:6,type:8,label:1,options:{deprecated:!0}},{name:"features",number:7,type:11,label:1,typeName:".google.protobuf.FeatureSet"},{name:"uninterpreted_option",number:999,type:11,label:3,typeName:".google.protobuf.UninterpretedOption"}],extensionRange:[{start:990,end:999},{start:1e3,end:536870912}]},{name:"EnumValueOptions",field:[{name:"deprecated",number:1,type:8,label:1,defaultValue:"false"},{name:"features",number:2,type:11,label:1,typeName:".google.protobuf.FeatureSet"},{name:"debug_redact",number:3,type:8,label:1,defaultValue:"false"},{name:"feature_support",number:4,type:11,label:1,typeName:".google.protobuf.FieldOptions.FeatureSupport"},{name:"uninterpreted_option",number:999,type:11,label:3,typeName:".google.protobuf.UninterpretedOption"}],extensionRange:[{start:990,end:999},{start:1e3,end:536870912}]},{name:"ServiceOptions",field:[{name:"features",number:34,type:11,label:1,typeName:".google.protobuf.FeatureSet"},{name:"deprecated",number:33,type:8,label:1,defaultValue:"false"},{name:"uninterpreted_option",number:999,type:11,label:3,typeName:".google.protobuf.UninterpretedOption"}],extensionRange:[{start:990,end:999},{start:1e3,end:536870912}]},{name:"MethodOptions",field:[{name:"deprecated",number:33,type:8,label:1,defaultValue:"false"},{name:"idempotency_level",number:34,type:14,label:1,typeName:".google.protobuf.MethodOptions.IdempotencyLevel",defaultValue:"IDEMPOTENCY_UNKNOWN"},{name:"features",number:35,type:11,label:1,typeName:".google.protobuf.FeatureSet"},{name:"uninterpreted_option",number:999,type:11,label:3,typeName:".google.protobuf.UninterpretedOption"}],enumType:[{name:"IdempotencyLevel",value:[{name:"IDEMPOTENCY_UNKNOWN",number:0},{name:"NO_SIDE_EFFECTS",number:1},{name:"IDEMPOTENT",number:2}]}],extensionRange:[{start:990,end:999},{start:1e3,end:536870912}]},{name:"UninterpretedOption",field:[{name:"name",number:2,type:11,label:3,typeName:".google.protobuf.UninterpretedOption.NamePart"},{name:"identifier_value",number:3,type:9,label:1},{name:"positive_int_value",number:4,type:4,label:1},{name:"negative_int_value",number:5,type:3,label:1},{name:"double_value",number:6,type:1,label:1},{name:"string_value",number:7,type:12,label:1},{name:"aggregate_value",number:8,type:9,label:1}],nestedType:[{name:"NamePart",field:[{name:"name_part",number:1,type:9,label:2},{name:"is_extension",number:2,type:8,label:2}]}]},{name:"FeatureSet",field:[{name:"field_presence",number:1,type:14,label:1,typeName:".google.protobuf.FeatureSet.FieldPresence",options:{retention:1,targets:[4,1],editionDefaults:[{value:"EXPLICIT",edition:900},{value:"IMPLICIT",edition:999},{value:"EXPLICIT",edition:1e3}]}},{name:"enum_type",number:2,type:14,label:1,typeName:".google.protobuf.FeatureSet.EnumType",options:{retention:1,targets:[6,1],editionDefaults:[{value:"CLOSED",edition:900},{value:"OPEN",edition:999}]}},{name:"repeated_field_encoding",number:3,type:14,label:1,typeName:".google.protobuf.FeatureSet.RepeatedFieldEncoding",options:{retention:1,targets:[4,1],editionDefaults:[{value:"EXPANDED",edition:900},{value:"PACKED",edition:999}]}},{name:"utf8_validation",number:4,type:14,label:1,typeName:".google.protobuf.FeatureSet.Utf8Validation",options:{retention:1,targets:[4,1],editionDefaults:[{value:"NONE",edition:900},{value:"VERIFY",edition:999}]}},{name:"message_encoding",number:5,type:14,label:1,typeName:".google.protobuf.FeatureSet.MessageEncoding",options:{retention:1,targets:[4,1],editionDefaults:[{value:"LENGTH_PREFIXED",edition:900}]}},{name:"json_format",number:6,type:14,label:1,typeName:".google.protobuf.FeatureSet.JsonFormat",options:{retention:1,targets:[3,6,1],editionDefaults:[{value:"LEGACY_BEST_EFFORT",edition:900},{value:"ALLOW",edition:999}]}},{name:"enforce_naming_style",number:7,type:14,label:1,typeName:".google.protobuf.FeatureSet.EnforceNamingStyle",options:{retention:2,targets:[1,2,3,4,5,6,7,8,9],editionDefaults:[{value:"STYLE_LEGACY",edition:900},{value:"STYLE2024",edition:1001},{value:"STYLE2026",edition:1002}]}},{name:"default_symbol_visibility",number:8,type:14,label:1,typeName:".google.protobuf.FeatureSet.VisibilityFeature.DefaultSymbolVisibility",options:{retention:2,targets:[1],editionDefaults:[{value:"EXPORT_ALL",edition:900},{value:"EXPORT_TOP_LEVEL",edition:1001},{value:"STRICT",edition:1002}]}},{name:"enforce_proto_limits",number:9,type:14,label:1,typeName:".google.protobuf.FeatureSet.ProtoLimitsFeature.EnforceProtoLimits",options:{retention:2,targets:[6,3,4,5],editionDefaults:[{value:"LEGACY_NO_EXPLICIT_LIMITS",edition:900},{value:"PROTO_LIMITS2026",edition:1002}]}}],nestedType:[{name:"VisibilityFeature",enumType:[{name:"DefaultSymbolVisibility",value:[{name:"DEFAULT_SYMBOL_VISIBILITY_UNKNOWN",number:0},{name:"EXPORT_ALL",number:1},{name:"EXPORT_TOP_LEVEL",number:2},{name:"LOCAL_ALL",number:3},{name:"STRICT",number:4}]}]},{name:"ProtoLimitsFeature",enumType:[{name:"EnforceProtoLimits",value:[{name:"PROTO_LIMITS_UNKNOWN",number:0},{name:"LEGACY_NO_EXPLICIT_LIMITS",number:1},{name:"PROTO_LIMITS2026",number:2}]}]}],enumType:[{name:"FieldPresence",value:[{name:"FIELD_PRESENCE_UNKNOWN",number:0},{name:"EXPLICIT",number:1},{name:"IMPLICIT",number:2},{name:"LEGACY_REQUIRED",number:3}]},{name:"EnumType",value:[{name:"ENUM_TYPE_UNKNOWN",number:0},{name:"OPEN",number:1},{name:"CLOSED",number:2}]},{name:"RepeatedFieldEncoding",value:[{name:"REPEATED_FIELD_ENCODING_UNKNOWN",number:0},{name:"PACKED",number:1},{name:"EXPANDED",number:2}]},{name:"Utf8Validation",value:[{name:"UTF8_VALIDATION_UNKNOWN",number:0},{name:"VERIFY",number:2},{name:"NONE",number:3}]},{name:"MessageEncoding",value:[{name:"MESSAGE_ENCODING_UNKNOWN",number:0},{name:"LENGTH_PREFIXED",number:1},{name:"DELIMITED",number:2}]},{name:"JsonFormat",value:[{name:"JSON_FORMAT_UNKNOWN",number:0},{name:"ALLOW",number:1},{name:"LEGACY_BEST_EFFORT",number:2}]},{name:"EnforceNamingStyle",value:[{name:"ENFORCE_NAMING_STYLE_UNKNOWN",number:0},{name:"STYLE2024",number:1},{name:"STYLE_LEGACY",number:2},{name:"STYLE2026",number:3}]}],extensionRange:[{start:1e3,end:9995},{start:9995,end:1e4},{start:1e4,end:10001}]},{name:"FeatureSetDefaults",field:[{name:"defaults",number:1,type:11,label:3,typeName:".google.protobuf.FeatureSetDefaults.FeatureSetEditionDefault"},{name:"minimum_edition",number:4,type:14,label:1,typeName:".google.protobuf.Edition"},{name:"maximum_edition",number:5,type:14,label:1,typeName:".google.protobuf.Edition"}],nestedType:[{name:"FeatureSetEditionDefault",field:[{name:"edition",number:3,type:14,label:1,typeName:".google.protobuf.Edition"},{name:"overridable_features",number:4,type:11,label:1,typeName:".google.protobuf.FeatureSet"},{name:"fixed_features",number:5,type:11,label:1,typeName:".google.protobuf.FeatureSet"}]}]},{name:"SourceCodeInfo",field:[{name:"location",number:1,type:11,label:3,typeName:".google.protobuf.SourceCodeInfo.Location"}],nestedType:[{name:"Location",field:[{name:"path",number:1,type:5,label:3,options:{packed:!0}},{name:"span",number:2,type:5,label:3,options:{packed:!0}},{name:"leading_comments",number:3,type:9,label:1},{name:"trailing_comments",number:4,type:9,label:1},{name:"leading_detached_comments",number:6,type:9,label:3}]}],extensionRange:[{start:536e6,end:536000001}]},{name:"GeneratedCodeInfo",field:[{name:"annotation",number:1,type:11,label:3,typeName:".google.protobuf.GeneratedCodeInfo.Annotation"}],nestedType:[{name:"Annotation",field:[{name:"path",number:1,type:5,label:3,options:{packed:!0}},{name:"source_file",number:2,type:9,label:1},{name:"begin",number:3,type:5,label:1},{name:"end",number:4,type:5,label:1},{name:"semantic",number:5,type:14,label:1,typeName:".google.protobuf.GeneratedCodeInfo.Annotation.Semantic"}],enumType:[{name:"Semantic",value:[{name:"NONE",number:0},{name:"SET",number:1},{name:"ALIAS",number:2}]}]}]}],enumType:[{name:"Edition",value:[{name:"EDITION_UNKNOWN",number:0},{name:"EDITION_LEGACY",number:900},{name:"EDITION_PROTO2",number:998},{name:"EDITION_PROTO3",number:999},{name:"EDITION_2023",number:1e3},{name:"EDITION_2024",number:1001},{name:"EDITION_2026",number:1002},{name:"EDITION_UNSTABLE",number:9999},{name:"EDITION_1_TEST_ONLY",number:1},{name:"EDITION_2_TEST_ONLY",number:2},{name:"EDITION_99997_TEST_ONLY",number:99997},{name:"EDITION_99998_TEST_ONLY",number:99998},{name:"EDITION_99999_TEST_ONLY",number:99999},{name:"EDITION_MAX",number:2147483647}]},{name:"SymbolVisibility",value:[{name:"VISIBILITY_UNSET",number:0},{name:"VISIBILITY_LOCAL",number:1},{name:"VISIBILITY_EXPORT",number:2}]}]});var It=N(Cn,1);var st;(function(e){e[e.DECLARATION=0]="DECLARATION",e[e.UNVERIFIED=1]="UNVERIFIED"})(st||(st={}));var at;(function(e){e[e.DOUBLE=1]="DOUBLE",e[e.FLOAT=2]="FLOAT",e[e.INT64=3]="INT64",e[e.UINT64=4]="UINT64",e[e.INT32=5]="INT32",e[e.FIXED64=6]="FIXED64",e[e.FIXED32=7]="FIXED32",e[e.BOOL=8]="BOOL",e[e.STRING=9]="STRING",e[e.GROUP=10]="GROUP",e[e.MESSAGE=11]="MESSAGE",e[e.BYTES=12]="BYTES",e[e.UINT32=13]="UINT32",e[e.ENUM=14]="ENUM",e[e.SFIXED32=15]="SFIXED32",e[e.SFIXED64=16]="SFIXED64",e[e.SINT32=17]="SINT32",e[e.SINT64=18]="SINT64"})(at||(at={}));var rt;(function(e){e[e.OPTIONAL=1]="OPTIONAL",e[e.REPEATED=3]="REPEATED",e[e.REQUIRED=2]="REQUIRED"})(rt||(rt={}));var it;(function(e){e[e.SPEED=1]="SPEED",e[e.CODE_SIZE=2]="CODE_SIZE",e[e.LITE_RUNTIME=3]="LITE_RUNTIME"})(it||(it={}));var ct;(function(e){e[e.STRING=0]="STRING",e[e.CORD=1]="CORD",e[e.STRING_PIECE=2]="STRING_PIECE"})(ct||(ct={}));var ut;(function(e){e[e.JS_NORMAL=0]="JS_NORMAL",e[e.JS_STRING=1]="JS_STRING",e[e.JS_NUMBER=2]="JS_NUMBER"})(ut||(ut={}));var lt;(function(e){e[e.RETENTION_UNKNOWN=0]="RETENTION_UNKNOWN",e[e.RETENTION_RUNTIME=1]="RETENTION_RUNTIME",e[e.RETENTION_SOURCE=2]="RETENTION_SOURCE"})(lt||(lt={}));var mt;(function(e){e[e.TARGET_TYPE_UNKNOWN=0]="TARGET_TYPE_UNKNOWN",e[e.TARGET_TYPE_FILE=1]="TARGET_TYPE_FILE",e[e.TARGET_TYPE_EXTENSION_RANGE=2]="TARGET_TYPE_EXTENSION_RANGE",e[e.TARGET_TYPE_MESSAGE=3]="TARGET_TYPE_MESSAGE",e[e.TARGET_TYPE_FIELD=4]="TARGET_TYPE_FIELD",e[e.TARGET_TYPE_ONEOF=5]="TARGET_TYPE_ONEOF",e[e.TARGET_TYPE_ENUM=6]="TARGET_TYPE_ENUM",e[e.TARGET_TYPE_ENUM_ENTRY=7]="TARGET_TYPE_ENUM_ENTRY",e[e.TARGET_TYPE_SERVICE=8]="TARGET_TYPE_SERVICE",e[e.TARGET_TYPE_METHOD=9]="TARGET_TYPE_METHOD"})(mt||(mt={}));var dt;(function(e){e[e.IDEMPOTENCY_UNKNOWN=0]="IDEMPOTENCY_UNKNOWN",e[e.NO_SIDE_EFFECTS=1]="NO_SIDE_EFFECTS",e[e.IDEMPOTENT=2]="IDEMPOTENT"})(dt||(dt={}));var pt;(function(e){e[e.DEFAULT_SYMBOL_VISIBILITY_UNKNOWN=0]="DEFAULT_SYMBOL_VISIBILITY_UNKNOWN",e[e.EXPORT_ALL=1]="EXPORT_ALL",e[e.EXPORT_TOP_LEVEL=2]="EXPORT_TOP_LEVEL",e[e.LOCAL_ALL=3]="LOCAL_ALL",e[e.STRICT=4]="STRICT"})(pt||(pt={}));var gt;(function(e){e[e.PROTO_LIMITS_UNKNOWN=0]="PROTO_LIMITS_UNKNOWN",e[e.LEGACY_NO_EXPLICIT_LIMITS=1]="LEGACY_NO_EXPLICIT_LIMITS",e[e.PROTO_LIMITS2026=2]="PROTO_LIMITS2026"})(gt||(gt={}));var ht;(function(e){e[e.FIELD_PRESENCE_UNKNOWN=0]="FIELD_PRESENCE_UNKNOWN",e[e.EXPLICIT=1]="EXPLICIT",e[e.IMPLICIT=2]="IMPLICIT",e[e.LEGACY_REQUIRED=3]="LEGACY_REQUIRED"})(ht||(ht={}));var ft;(function(e){e[e.ENUM_TYPE_UNKNOWN=0]="ENUM_TYPE_UNKNOWN",e[e.OPEN=1]="OPEN",e[e.CLOSED=2]="CLOSED"})(ft||(ft={}));var Rt;(function(e){e[e.REPEATED_FIELD_ENCODING_UNKNOWN=0]="REPEATED_FIELD_ENCODING_UNKNOWN",e[e.PACKED=1]="PACKED",e[e.EXPANDED=2]="EXPANDED"})(Rt||(Rt={}));var bt;(function(e){e[e.UTF8_VALIDATION_UNKNOWN=0]="UTF8_VALIDATION_UNKNOWN",e[e.VERIFY=2]="VERIFY",e[e.NONE=3]="NONE"})(bt||(bt={}));var St;(function(e){e[e.MESSAGE_ENCODING_UNKNOWN=0]="MESSAGE_ENCODING_UNKNOWN",e[e.LENGTH_PREFIXED=1]="LENGTH_PREFIXED",e[e.DELIMITED=2]="DELIMITED"})(St||(St={}));var At;(function(e){e[e.JSON_FORMAT_UNKNOWN=0]="JSON_FORMAT_UNKNOWN",e[e.ALLOW=1]="ALLOW",e[e.LEGACY_BEST_EFFORT=2]="LEGACY_BEST_EFFORT"})(At||(At={}));var Et;(function(e){e[e.ENFORCE_NAMING_STYLE_UNKNOWN=0]="ENFORCE_NAMING_STYLE_UNKNOWN",e[e.STYLE2024=1]="STYLE2024",e[e.STYLE_LEGACY=2]="STYLE_LEGACY",e[e.STYLE2026=3]="STYLE2026"})(Et||(Et={}));var yt;(function(e){e[e.NONE=0]="NONE",e[e.SET=1]="SET",e[e.ALIAS=2]="ALIAS"})(yt||(yt={}));var Gt;(function(e){e[e.EDITION_UNKNOWN=0]="EDITION_UNKNOWN",e[e.EDITION_LEGACY=900]="EDITION_LEGACY",e[e.EDITION_PROTO2=998]="EDITION_PROTO2",e[e.EDITION_PROTO3=999]="EDITION_PROTO3",e[e.EDITION_2023=1e3]="EDITION_2023",e[e.EDITION_2024=1001]="EDITION_2024",e[e.EDITION_2026=1002]="EDITION_2026",e[e.EDITION_UNSTABLE=9999]="EDITION_UNSTABLE",e[e.EDITION_1_TEST_ONLY=1]="EDITION_1_TEST_ONLY",e[e.EDITION_2_TEST_ONLY=2]="EDITION_2_TEST_ONLY",e[e.EDITION_99997_TEST_ONLY=99997]="EDITION_99997_TEST_ONLY",e[e.EDITION_99998_TEST_ONLY=99998]="EDITION_99998_TEST_ONLY",e[e.EDITION_99999_TEST_ONLY=99999]="EDITION_99999_TEST_ONLY",e[e.EDITION_MAX=2147483647]="EDITION_MAX"})(Gt||(Gt={}));var Nt;(function(e){e[e.VISIBILITY_UNSET=0]="VISIBILITY_UNSET",e[e.VISIBILITY_LOCAL=1]="VISIBILITY_LOCAL",e[e.VISIBILITY_EXPORT=2]="VISIBILITY_EXPORT"})(Nt||(Nt={}));function Wn(e){return Object.assign(Object.assign({readUnknownFields:!0,recursionLimit:100},e),{depth:0})}function O(e,t,o){let n=X(e);return Ae(e).read(n,new F(t),Wn(o),t.byteLength),n}var Zt=new WeakMap;function Ae(e){let t=Zt.get(e);return t===void 0&&(t=Un(e)),t}function Un(e){let t=String(e),o=new Map,n={read:Ln(t,o),readGroup:Tn(t,o)};Zt.set(e,n);for(let s of e.fields)o.set(s.number,Jn(s));return n}function Ln(e,t){return(o,n,s,a)=>{var r;if(++s.depth>s.recursionLimit)throw new Error(`cannot decode ${e} from binary: maximum recursion depth of ${s.recursionLimit} reached`);let i=n.pos+a,u=(r=o.$unknown)!==null&&r!==void 0?r:[];for(;n.pos<i;){let[c,l]=n.tag(),g=t.get(c);if(g===void 0){let h=n.skip(l,c,s.recursionLimit-s.depth);s.readUnknownFields&&u.push({no:c,wireType:l,data:h});continue}g(o,n,s,l)}u.length>0&&(o.$unknown=u),s.depth--}}function Tn(e,t){return(o,n,s,a)=>{var r;if(++s.depth>s.recursionLimit)throw new Error(`cannot decode ${e} from binary: maximum recursion depth of ${s.recursionLimit} reached`);let i,u,c=(r=o.$unknown)!==null&&r!==void 0?r:[];for(;n.pos<n.len&&([i,u]=n.tag(),u!=S.EndGroup);){let l=t.get(i);if(l===void 0){let g=n.skip(u,i,s.recursionLimit-s.depth);s.readUnknownFields&&c.push({no:i,wireType:u,data:g});continue}l(o,n,s,u)}if(u!=S.EndGroup||i!==a)throw new Error("invalid end group tag");c.length>0&&(o.$unknown=c),s.depth--}}function Jn(e){switch(e.fieldKind){case"scalar":return kn(e);case"enum":return Kn(e);case"message":return wn(e);case"list":return Dn(e);case"map":return Qn(e)}}function kn(e){let t=re(e.scalar,e.utf8Validation,e.longAsString),o=e.localName;if(e.oneof){let n=e.oneof.localName;return(s,a)=>{s[n]={case:o,value:t(a)}}}return(n,s)=>{n[o]=t(s)}}function Kn(e){var t;let o=e.localName,n=(t=e.oneof)===null||t===void 0?void 0:t.localName;if(e.enum.open)return n!==void 0?(r,i)=>{r[n]={case:o,value:i.int32()}}:(r,i)=>{r[o]=i.int32()};let s=e.enum.values,a=e.number;return(r,i,u,c)=>{var l;let g=i.int32();if(s.some(h=>h.number===g))n!==void 0?r[n]={case:o,value:g}:r[o]=g;else if(u.readUnknownFields){let h=[];Ze(g,h);let d=(l=r.$unknown)!==null&&l!==void 0?l:[];d.push({no:a,wireType:c,data:new Uint8Array(h)}),r.$unknown=d}}}function wn(e){let t=e.localName,{toMessage:o,toLocal:n}=te(e),s=vt(e);if(e.oneof){let a=e.oneof.localName;return(r,i,u)=>{let c=r[a],l=o(c.case===t?c.value:void 0);s(l,i,u),r[a]={case:t,value:n(l)}}}return(a,r,i)=>{let u=o(a[t]);s(u,r,i),a[t]=n(u)}}function vt(e){let t=Ae(e.message);if(e.delimitedEncoding){let o=e.number;return(n,s,a)=>t.readGroup(n,s,a,o)}return(o,n,s)=>t.read(o,n,s,n.uint32())}function Dn(e){let t=e.localName;if(e.listKind=="message"){let{toMessage:r,toLocal:i}=te(e),u=vt(e);return(c,l,g)=>{let h=r(void 0);u(h,l,g),c[t].push(i(h))}}let o=e.listKind=="enum"?m.INT32:e.scalar,n=e.listKind=="scalar"?e.longAsString:!1,s=re(o,e.utf8Validation,n),a=o!=m.STRING&&o!=m.BYTES;return(r,i,u,c)=>{let l=r[t];if(c==S.LengthDelimited&&a){let g=i.uint32()+i.pos;for(;i.pos<g;)l.push(s(i))}else l.push(s(i))}}function Qn(e){let t=e.localName,o=re(e.mapKey,e.utf8Validation,!1),n=K(e.mapKey,!1),s,a;switch(e.mapKind){case"scalar":{let r=e.scalar,i=re(r,e.utf8Validation,!1);if(s=u=>i(u),r==m.BYTES)a=()=>new Uint8Array(0);else{let u=K(r,!1);a=()=>u}break}case"enum":{let r=e.enum.values[0].number;s=i=>i.int32(),a=()=>r;break}case"message":{let{toMessage:r,toLocal:i}=te(e),u=Ae(e.message).read;s=(c,l,g)=>{let h=r(g);return u(h,c,l,c.uint32()),i(h)},a=()=>i(r(void 0));break}}return(r,i,u)=>{let c=r[t],l,g,h=i.uint32(),d=i.pos+h;for(;i.pos<d;){let[p,f]=i.tag();switch(p){case 1:l=o(i);break;case 2:g=s(i,u,g);break;default:i.skip(f,p,u.recursionLimit-u.depth)}}l===void 0&&(l=n),g===void 0&&(g=a()),B(c,l,g)}}function re(e,t,o){switch(e){case m.STRING:return n=>n.string(t);case m.BOOL:return n=>n.bool();case m.DOUBLE:return n=>n.double();case m.FLOAT:return n=>n.float();case m.INT32:return n=>n.int32();case m.INT64:return o?n=>String(n.int64()):n=>n.int64();case m.UINT64:return o?n=>String(n.uint64()):n=>n.uint64();case m.FIXED64:return o?n=>String(n.fixed64()):n=>n.fixed64();case m.BYTES:return n=>n.bytes();case m.FIXED32:return n=>n.fixed32();case m.SFIXED32:return n=>n.sfixed32();case m.SFIXED64:return o?n=>String(n.sfixed64()):n=>n.sfixed64();case m.SINT64:return o?n=>String(n.sint64()):n=>n.sint64();case m.UINT32:return n=>n.uint32();case m.SINT32:return n=>n.sint32()}}function b(e,t){var o;let n=O(It,De(e));return n.messageType.forEach(Q),n.dependency=(o=t?.map(a=>a.proto.name))!==null&&o!==void 0?o:[],se(n,a=>t?.find(r=>r.proto.name===a)).getFile(n.name)}var A=b("Ch9nb29nbGUvcHJvdG9idWYvdGltZXN0YW1wLnByb3RvEg9nb29nbGUucHJvdG9idWYiKwoJVGltZXN0YW1wEg8KB3NlY29uZHMYASABKAMSDQoFbmFub3MYAiABKAVChQEKE2NvbS5nb29nbGUucHJvdG9idWZCDlRpbWVzdGFtcFByb3RvUAFaMmdvb2dsZS5nb2xhbmcub3JnL3Byb3RvYnVmL3R5cGVzL2tub3duL3RpbWVzdGFtcHBi+AEBogIDR1BCqgIeR29vZ2xlLlByb3RvYnVmLldlbGxLbm93blR5cGVzYgZwcm90bzM");var V=b("Ch5nb29nbGUvcHJvdG9idWYvZHVyYXRpb24ucHJvdG8SD2dvb2dsZS5wcm90b2J1ZiIqCghEdXJhdGlvbhIPCgdzZWNvbmRzGAEgASgDEg0KBW5hbm9zGAIgASgFQoMBChNjb20uZ29vZ2xlLnByb3RvYnVmQg1EdXJhdGlvblByb3RvUAFaMWdvb2dsZS5nb2xhbmcub3JnL3Byb3RvYnVmL3R5cGVzL2tub3duL2R1cmF0aW9ucGL4AQGiAgNHUEKqAh5Hb29nbGUuUHJvdG9idWYuV2VsbEtub3duVHlwZXNiBnByb3RvMw");function Ee(e){let t=y[e];return typeof t!="string"?e.toString():t[0].toLowerCase()+t.substring(1).replace(/[A-Z]/g,o=>"_"+o.toLowerCase())}var j=class e extends Error{constructor(t,o=y.Unknown,n,s,a){super(zn(t,o)),this.name="ConnectError",this.isWireError=!1,Object.setPrototypeOf(this,new.target.prototype),this.rawMessage=t,this.code=o,this.metadata=new Headers(n??{}),this.details=s??[],this.cause=a}static from(t,o=y.Unknown){return t instanceof e?t:t instanceof Error?t.name=="AbortError"||t.name=="TimeoutError"?new e(t.message,y.Canceled):new e(t.message,o,void 0,void 0,t):new e(String(t),o,void 0,void 0,t)}static[Symbol.hasInstance](t){return t instanceof Error?Object.getPrototypeOf(t)===e.prototype?!0:t.name==="ConnectError"&&"code"in t&&typeof t.code=="number"&&"metadata"in t&&"details"in t&&Array.isArray(t.details)&&"rawMessage"in t&&typeof t.rawMessage=="string"&&"cause"in t:!1}findDetails(t){let o=t.kind==="message"?{getMessage:s=>s===t.typeName?t:void 0}:t,n=[];for(let s of this.details){if("desc"in s){o.getMessage(s.desc.typeName)&&n.push(X(s.desc,s.value));continue}let a=o.getMessage(s.type);if(a)try{n.push(O(a,s.value))}catch{}}return n}};function zn(e,t){return e.length?`[${Ee(t)}] ${e}`:`[${Ee(t)}]`}function Vt(e,t){let o={};for(let n of e.methods){let s=t(n);s!=null&&(o[n.localName]=s)}return o}var _n=function(e){if(!Symbol.asyncIterator)throw new TypeError("Symbol.asyncIterator is not defined.");var t=e[Symbol.asyncIterator],o;return t?t.call(e):(e=typeof __values=="function"?__values(e):e[Symbol.iterator](),o={},n("next"),n("throw"),n("return"),o[Symbol.asyncIterator]=function(){return this},o);function n(a){o[a]=e[a]&&function(r){return new Promise(function(i,u){r=e[a](r),s(i,u,r.done,r.value)})}}function s(a,r,i,u){Promise.resolve(u).then(function(c){a({value:c,done:i})},r)}},q=function(e){return this instanceof q?(this.v=e,this):new q(e)},On=function(e,t,o){if(!Symbol.asyncIterator)throw new TypeError("Symbol.asyncIterator is not defined.");var n=o.apply(e,t||[]),s,a=[];return s=Object.create((typeof AsyncIterator=="function"?AsyncIterator:Object).prototype),i("next"),i("throw"),i("return",r),s[Symbol.asyncIterator]=function(){return this},s;function r(d){return function(p){return Promise.resolve(p).then(d,g)}}function i(d,p){n[d]&&(s[d]=function(f){return new Promise(function(R,Z){a.push([d,f,R,Z])>1||u(d,f)})},p&&(s[d]=p(s[d])))}function u(d,p){try{c(n[d](p))}catch(f){h(a[0][3],f)}}function c(d){d.value instanceof q?Promise.resolve(d.value.v).then(l,g):h(a[0][2],d)}function l(d){u("next",d)}function g(d){u("throw",d)}function h(d,p){d(p),a.shift(),a.length&&u(a[0][0],a[0][1])}},jn=function(e){var t,o;return t={},n("next"),n("throw",function(s){throw s}),n("return"),t[Symbol.iterator]=function(){return this},t;function n(s,a){t[s]=e[s]?function(r){return(o=!o)?{value:q(e[s](r)),done:!1}:a?a(r):r}:a}};function Yt(e){return On(this,arguments,function*(){yield q(yield*jn(_n(e)))})}var xt=function(e){if(!Symbol.asyncIterator)throw new TypeError("Symbol.asyncIterator is not defined.");var t=e[Symbol.asyncIterator],o;return t?t.call(e):(e=typeof __values=="function"?__values(e):e[Symbol.iterator](),o={},n("next"),n("throw"),n("return"),o[Symbol.asyncIterator]=function(){return this},o);function n(a){o[a]=e[a]&&function(r){return new Promise(function(i,u){r=e[a](r),s(i,u,r.done,r.value)})}}function s(a,r,i,u){Promise.resolve(u).then(function(c){a({value:c,done:i})},r)}},T=function(e){return this instanceof T?(this.v=e,this):new T(e)},qn=function(e){var t,o;return t={},n("next"),n("throw",function(s){throw s}),n("return"),t[Symbol.iterator]=function(){return this},t;function n(s,a){t[s]=e[s]?function(r){return(o=!o)?{value:T(e[s](r)),done:!1}:a?a(r):r}:a}},Pn=function(e,t,o){if(!Symbol.asyncIterator)throw new TypeError("Symbol.asyncIterator is not defined.");var n=o.apply(e,t||[]),s,a=[];return s=Object.create((typeof AsyncIterator=="function"?AsyncIterator:Object).prototype),i("next"),i("throw"),i("return",r),s[Symbol.asyncIterator]=function(){return this},s;function r(d){return function(p){return Promise.resolve(p).then(d,g)}}function i(d,p){n[d]&&(s[d]=function(f){return new Promise(function(R,Z){a.push([d,f,R,Z])>1||u(d,f)})},p&&(s[d]=p(s[d])))}function u(d,p){try{c(n[d](p))}catch(f){h(a[0][3],f)}}function c(d){d.value instanceof T?Promise.resolve(d.value.v).then(l,g):h(a[0][2],d)}function l(d){u("next",d)}function g(d){u("throw",d)}function h(d,p){d(p),a.shift(),a.length&&u(a[0][0],a[0][1])}};function P(e,t){return Vt(e,o=>{switch(o.methodKind){case"unary":return Hn(t,o);case"server_streaming":return $n(t,o);case"client_streaming":return eo(t,o);case"bidi_streaming":return to(t,o);default:return null}})}function Hn(e,t){return async(o,n)=>{var s,a;let r=await e.unary(t,n?.signal,n?.timeoutMs,n?.headers,o,n?.contextValues);return(s=n?.onHeader)===null||s===void 0||s.call(n,r.header),(a=n?.onTrailer)===null||a===void 0||a.call(n,r.trailer),r.message}}function $n(e,t){return(o,n)=>Mt(e.stream(t,n?.signal,n?.timeoutMs,n?.headers,Yt([o]),n?.contextValues),n)}function eo(e,t){return async(o,n)=>{var s,a,r,i,u,c;let l=await e.stream(t,n?.signal,n?.timeoutMs,n?.headers,o,n?.contextValues);(u=n?.onHeader)===null||u===void 0||u.call(n,l.header);let g,h=0;try{for(var d=!0,p=xt(l.message),f;f=await p.next(),s=f.done,!s;d=!0)i=f.value,d=!1,g=i,h++}catch(R){a={error:R}}finally{try{!d&&!s&&(r=p.return)&&await r.call(p)}finally{if(a)throw a.error}}if(!g)throw new j("protocol error: missing response message",y.Unimplemented);if(h>1)throw new j("protocol error: received extra messages for client streaming method",y.Unimplemented);return(c=n?.onTrailer)===null||c===void 0||c.call(n,l.trailer),g}}function to(e,t){return(o,n)=>Mt(e.stream(t,n?.signal,n?.timeoutMs,n?.headers,o,n?.contextValues),n)}function Mt(e,t){return(function(){return Pn(this,arguments,function*(){var o,n;let s=yield T(e);(o=t?.onHeader)===null||o===void 0||o.call(t,s.header),yield T(yield*qn(xt(s.message))),(n=t?.onTrailer)===null||n===void 0||n.call(t,s.trailer)})})()}function I(e,t,...o){if(o.length>0)throw new Error;return e.services[t]}var Y=b("ChlyYWZ0Y2hhdC92MS9wcm9maWxlLnByb3RvEgtyYWZ0Y2hhdC52MSKXAQoHUHJvZmlsZRIMCgRuYW1lGAEgASgJEhQKDGRpc3BsYXlfbmFtZRgCIAEoCRISCgphdmF0YXJfdXJpGAMgASgJEiYKBGtpbmQYBCABKA4yGC5yYWZ0Y2hhdC52MS5BY2NvdW50S2luZBISCgpuYW1lX2lzX2lkGAUgASgIEhgKEGF2YXRhcl9mcm9tX2hvc3QYBiABKAgqcgoLQWNjb3VudEtpbmQSHAoYQUNDT1VOVF9LSU5EX1VOU1BFQ0lGSUVEEAASFwoTQUNDT1VOVF9LSU5EX1BFUlNPThABEhYKEkFDQ09VTlRfS0lORF9HVUVTVBACEhQKEEFDQ09VTlRfS0lORF9CT1QQA0IkWiJleGFtcGxlLmNvbS9jaGF0L3JwYy9jaGF0cGI7Y2hhdHBiYgZwcm90bzM");var x=b("ChlyYWZ0Y2hhdC92MS9tZXNzYWdlLnByb3RvEgtyYWZ0Y2hhdC52MSKWBgoHTWVzc2FnZRIPCgdyb29tX2lkGAEgASgJEgsKA3NlcRgCIAEoBBIOCgZzZW5kZXIYAyABKAkSDAoEdGV4dBgEIAEoCRIvCgtjcmVhdGVfdGltZRgFIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASEAoIcmV2aXNpb24YBiABKA0SLwoLdXBkYXRlX3RpbWUYByABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEi8KC2RlbGV0ZV90aW1lGAggASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIQCghyZXBseV90bxgJIAEoBBIQCghtZW50aW9ucxgKIAMoCRIZChFtZW50aW9uc19ldmVyeW9uZRgLIAEoCBIOCgZzaWxlbnQYDCABKAgSLAoLYXR0YWNobWVudHMYDSADKAsyFy5yYWZ0Y2hhdC52MS5BdHRhY2htZW50EgwKBGRhdGEYDiABKAkSKAoJcmVhY3Rpb25zGA8gAygLMhUucmFmdGNoYXQudjEuUmVhY3Rpb24SLAoIcGluX3RpbWUYECABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEhUKDW93bl9yZWFjdGlvbnMYESADKAkSEQoJdGhyZWFkX2lkGBIgASgJEhYKDnRocmVhZF9yZXBsaWVzGBMgASgEEjUKEXRocmVhZF9yZXBseV90aW1lGBQgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIMCgR0eXBlGC0gASgJEg4KBnN5c3RlbRguIAEoCBIuCgxzdHJlYW1fc3RhdGUYLyABKA4yGC5yYWZ0Y2hhdC52MS5TdHJlYW1TdGF0ZRIPCgdjaG9pY2VzGDAgAygJEhEKCXJlcXVlc3RlchgxIAEoCRIsCg5zZW5kZXJfcHJvZmlsZRgVIAEoCzIULnJhZnRjaGF0LnYxLlByb2ZpbGUSLgoQbWVudGlvbl9wcm9maWxlcxgWIAMoCzIULnJhZnRjaGF0LnYxLlByb2ZpbGUiKQoJTWVzc2FnZUlkEg8KB3Jvb21faWQYASABKAkSCwoDc2VxGAIgASgEIqMBCgpBdHRhY2htZW50EgsKA3VyaRgBIAEoCRIMCgRuYW1lGAIgASgJEhIKCm1lZGlhX3R5cGUYAyABKAkSEgoKc2l6ZV9ieXRlcxgEIAEoBBIOCgZzaGEyNTYYBSABKAwSDAoEZGF0YRgGIAEoCRIVCg10aHVtYm5haWxfdXJpGAcgASgJEg0KBXdpZHRoGAggASgNEg4KBmhlaWdodBgJIAEoDSImCghSZWFjdGlvbhILCgNrZXkYASABKAkSDQoFY291bnQYAiABKAQiKwoNVXNlclJlYWN0aW9ucxIMCgR1c2VyGAEgASgJEgwKBGtleXMYAiADKAkidAoGVGFyZ2V0EhEKB3Jvb21faWQYASABKAlIABIOCgR1c2VyGAIgASgJSAASLQoLdGhyZWFkX3Jvb3QYAyABKAsyFi5yYWZ0Y2hhdC52MS5NZXNzYWdlSWRIABISCghyb29tX2tleRgtIAEoCUgAQgQKAnRvIpACCgtTZW5kUmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSIwoGdGFyZ2V0GAIgASgLMhMucmFmdGNoYXQudjEuVGFyZ2V0EgwKBHRleHQYAyABKAkSEAoIcmVwbHlfdG8YBCABKAQSEAoIbWVudGlvbnMYBSADKAkSGQoRbWVudGlvbnNfZXZlcnlvbmUYBiABKAgSDgoGc2lsZW50GAcgASgIEiwKC2F0dGFjaG1lbnRzGAggAygLMhcucmFmdGNoYXQudjEuQXR0YWNobWVudBIMCgRkYXRhGAkgASgJEgwKBHR5cGUYLSABKAkSDgoGc3RyZWFtGC4gASgIEg8KB2Nob2ljZXMYLyADKAkiNQoMU2VuZFJlc3BvbnNlEiUKB3JlY2VpcHQYASABKAsyFC5yYWZ0Y2hhdC52MS5SZWNlaXB0IpwBChRBcHBlbmRNZXNzYWdlUmVxdWVzdBIPCgdyb29tX2lkGAEgASgJEgsKA3NlcRgCIAEoBBIOCgZvZmZzZXQYAyABKA0SDAoEdGV4dBgEIAEoCRIOCgZmaW5pc2gYBSABKAgSEQoJaW50ZXJydXB0GAYgASgIEg8KB2Nob2ljZXMYByADKAkSFAoMb3BlcmF0aW9uX2lkGAggASgJIhcKFUFwcGVuZE1lc3NhZ2VSZXNwb25zZSJIChJTdG9wTWVzc2FnZVJlcXVlc3QSDwoHcm9vbV9pZBgBIAEoCRILCgNzZXEYAiABKAQSFAoMb3BlcmF0aW9uX2lkGAMgASgJIhUKE1N0b3BNZXNzYWdlUmVzcG9uc2UiawoHUmVjZWlwdBIPCgdyb29tX2lkGAEgASgJEgsKA3NlcRgCIAEoBBIvCgtjcmVhdGVfdGltZRgDIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASEQoJZHVwbGljYXRlGAQgASgIItcBChNMaXN0TWVzc2FnZXNSZXF1ZXN0EiMKBnRhcmdldBgBIAEoCzITLnJhZnRjaGF0LnYxLlRhcmdldBIRCglwYWdlX3NpemUYAiABKAUSEgoKcGFnZV90b2tlbhgDIAEoCRIhCgVvcmRlchgEIAEoDjISLnJhZnRjaGF0LnYxLk9yZGVyEhEKCWFmdGVyX3NlcRgFIAEoBBISCgpiZWZvcmVfc2VxGAYgASgEEioKBmZpbHRlchgHIAEoDjIaLnJhZnRjaGF0LnYxLk1lc3NhZ2VGaWx0ZXIihgEKFExpc3RNZXNzYWdlc1Jlc3BvbnNlEiYKCG1lc3NhZ2VzGAEgAygLMhQucmFmdGNoYXQudjEuTWVzc2FnZRIXCg9uZXh0X3BhZ2VfdG9rZW4YAiABKAkSLQoPcXVvdGVkX21lc3NhZ2VzGAMgAygLMhQucmFmdGNoYXQudjEuTWVzc2FnZSI4ChdCYXRjaEdldE1lc3NhZ2VzUmVxdWVzdBIPCgdyb29tX2lkGAEgASgJEgwKBHNlcXMYAiADKAQiQgoYQmF0Y2hHZXRNZXNzYWdlc1Jlc3BvbnNlEiYKCG1lc3NhZ2VzGAEgAygLMhQucmFmdGNoYXQudjEuTWVzc2FnZSLgAQoVU2VhcmNoTWVzc2FnZXNSZXF1ZXN0EiMKBnRhcmdldBgBIAEoCzITLnJhZnRjaGF0LnYxLlRhcmdldBINCgV3b3JkcxgCIAEoCRIOCgZzZW5kZXIYAyABKAkSLgoKc3RhcnRfdGltZRgEIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASLAoIZW5kX3RpbWUYBSABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEhEKCXBhZ2Vfc2l6ZRgGIAEoBRISCgpwYWdlX3Rva2VuGAcgASgJIoYBChZTZWFyY2hNZXNzYWdlc1Jlc3BvbnNlEiYKCG1lc3NhZ2VzGAEgAygLMhQucmFmdGNoYXQudjEuTWVzc2FnZRIXCg9uZXh0X3BhZ2VfdG9rZW4YAiABKAkSKwoKaGlnaGxpZ2h0cxgDIAMoCzIXLnJhZnRjaGF0LnYxLkhpZ2hsaWdodHMiNAoKSGlnaGxpZ2h0cxImCgZyYW5nZXMYASADKAsyFi5yYWZ0Y2hhdC52MS5UZXh0UmFuZ2UiJwoJVGV4dFJhbmdlEg0KBXN0YXJ0GAEgASgNEgsKA2VuZBgCIAEoDSLlAQoUVXBkYXRlTWVzc2FnZVJlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEg8KB3Jvb21faWQYAiABKAkSCwoDc2VxGAMgASgEEgwKBHRleHQYBCABKAkSEAoIbWVudGlvbnMYBSADKAkSGQoRbWVudGlvbnNfZXZlcnlvbmUYBiABKAgSLAoLYXR0YWNobWVudHMYByADKAsyFy5yYWZ0Y2hhdC52MS5BdHRhY2htZW50EgwKBGRhdGEYCCABKAkSFQoIcmV2aXNpb24YCSABKA1IAIgBAUILCglfcmV2aXNpb24iPgoVVXBkYXRlTWVzc2FnZVJlc3BvbnNlEiUKB21lc3NhZ2UYASABKAsyFC5yYWZ0Y2hhdC52MS5NZXNzYWdlIkwKFURlbGV0ZU1lc3NhZ2VzUmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSDwoHcm9vbV9pZBgCIAEoCRIMCgRzZXFzGAMgAygEIhgKFkRlbGV0ZU1lc3NhZ2VzUmVzcG9uc2UicgoMUmVhY3RSZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIPCgdyb29tX2lkGAIgASgJEgsKA3NlcRgDIAEoBBILCgNrZXkYBCABKAkSDgoGcmVtb3ZlGAUgASgIEhEKCWV2ZXJ5Ym9keRgGIAEoCCI2Cg1SZWFjdFJlc3BvbnNlEiUKB21lc3NhZ2UYASABKAsyFC5yYWZ0Y2hhdC52MS5NZXNzYWdlIlsKFExpc3RSZWFjdGlvbnNSZXF1ZXN0Eg8KB3Jvb21faWQYASABKAkSCwoDc2VxGAIgASgEEhEKCXBhZ2Vfc2l6ZRgDIAEoBRISCgpwYWdlX3Rva2VuGAQgASgJIlsKFUxpc3RSZWFjdGlvbnNSZXNwb25zZRIpCgV1c2VycxgBIAMoCzIaLnJhZnRjaGF0LnYxLlVzZXJSZWFjdGlvbnMSFwoPbmV4dF9wYWdlX3Rva2VuGAIgASgJIlcKEVBpbk1lc3NhZ2VSZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIPCgdyb29tX2lkGAIgASgJEgsKA3NlcRgDIAEoBBIOCgZyZW1vdmUYBCABKAgiFAoSUGluTWVzc2FnZVJlc3BvbnNlIlgKElNhdmVNZXNzYWdlUmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSDwoHcm9vbV9pZBgCIAEoCRILCgNzZXEYAyABKAQSDgoGcmVtb3ZlGAQgASgIIhUKE1NhdmVNZXNzYWdlUmVzcG9uc2UiWgoUUmVwb3J0TWVzc2FnZVJlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEg8KB3Jvb21faWQYAiABKAkSCwoDc2VxGAMgASgEEg4KBnJlYXNvbhgEIAEoCSIXChVSZXBvcnRNZXNzYWdlUmVzcG9uc2UihAEKBlJlcG9ydBIKCgJpZBgBIAEoCRIQCghyZXBvcnRlchgCIAEoCRIOCgZyZWFzb24YAyABKAkSJQoHbWVzc2FnZRgEIAEoCzIULnJhZnRjaGF0LnYxLk1lc3NhZ2USJQoHY29udGV4dBgFIAMoCzIULnJhZnRjaGF0LnYxLk1lc3NhZ2UiQQoYTGlzdFNhdmVkTWVzc2FnZXNSZXF1ZXN0EhEKCXBhZ2Vfc2l6ZRgBIAEoBRISCgpwYWdlX3Rva2VuGAIgASgJIlwKGUxpc3RTYXZlZE1lc3NhZ2VzUmVzcG9uc2USJgoIbWVzc2FnZXMYASADKAsyFC5yYWZ0Y2hhdC52MS5NZXNzYWdlEhcKD25leHRfcGFnZV90b2tlbhgCIAEoCSJKChNIaWRlTWVzc2FnZXNSZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIPCgdyb29tX2lkGAIgASgJEgwKBHNlcXMYAyADKAQiFgoUSGlkZU1lc3NhZ2VzUmVzcG9uc2UiRQoPTWFya1JlYWRSZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIPCgdyb29tX2lkGAIgASgJEgsKA3NlcRgDIAEoBCISChBNYXJrUmVhZFJlc3BvbnNlKnoKC1N0cmVhbVN0YXRlEhwKGFNUUkVBTV9TVEFURV9VTlNQRUNJRklFRBAAEhUKEVNUUkVBTV9TVEFURV9PUEVOEAESGAoUU1RSRUFNX1NUQVRFX1NUT1BQRUQQAhIcChhTVFJFQU1fU1RBVEVfSU5URVJSVVBURUQQAyqBAQoNTWVzc2FnZUZpbHRlchIeChpNRVNTQUdFX0ZJTFRFUl9VTlNQRUNJRklFRBAAEhkKFU1FU1NBR0VfRklMVEVSX1BJTk5FRBABEhgKFE1FU1NBR0VfRklMVEVSX0ZJTEVTEAISGwoXTUVTU0FHRV9GSUxURVJfTUVOVElPTlMQAypOCgVPcmRlchIVChFPUkRFUl9VTlNQRUNJRklFRBAAEhYKEk9SREVSX05FV0VTVF9GSVJTVBABEhYKEk9SREVSX09MREVTVF9GSVJTVBACMs4KCg5NZXNzYWdlU2VydmljZRI7CgRTZW5kEhgucmFmdGNoYXQudjEuU2VuZFJlcXVlc3QaGS5yYWZ0Y2hhdC52MS5TZW5kUmVzcG9uc2USVgoNQXBwZW5kTWVzc2FnZRIhLnJhZnRjaGF0LnYxLkFwcGVuZE1lc3NhZ2VSZXF1ZXN0GiIucmFmdGNoYXQudjEuQXBwZW5kTWVzc2FnZVJlc3BvbnNlElAKC1N0b3BNZXNzYWdlEh8ucmFmdGNoYXQudjEuU3RvcE1lc3NhZ2VSZXF1ZXN0GiAucmFmdGNoYXQudjEuU3RvcE1lc3NhZ2VSZXNwb25zZRJTCgxMaXN0TWVzc2FnZXMSIC5yYWZ0Y2hhdC52MS5MaXN0TWVzc2FnZXNSZXF1ZXN0GiEucmFmdGNoYXQudjEuTGlzdE1lc3NhZ2VzUmVzcG9uc2USXwoQQmF0Y2hHZXRNZXNzYWdlcxIkLnJhZnRjaGF0LnYxLkJhdGNoR2V0TWVzc2FnZXNSZXF1ZXN0GiUucmFmdGNoYXQudjEuQmF0Y2hHZXRNZXNzYWdlc1Jlc3BvbnNlElkKDlNlYXJjaE1lc3NhZ2VzEiIucmFmdGNoYXQudjEuU2VhcmNoTWVzc2FnZXNSZXF1ZXN0GiMucmFmdGNoYXQudjEuU2VhcmNoTWVzc2FnZXNSZXNwb25zZRJWCg1VcGRhdGVNZXNzYWdlEiEucmFmdGNoYXQudjEuVXBkYXRlTWVzc2FnZVJlcXVlc3QaIi5yYWZ0Y2hhdC52MS5VcGRhdGVNZXNzYWdlUmVzcG9uc2USWQoORGVsZXRlTWVzc2FnZXMSIi5yYWZ0Y2hhdC52MS5EZWxldGVNZXNzYWdlc1JlcXVlc3QaIy5yYWZ0Y2hhdC52MS5EZWxldGVNZXNzYWdlc1Jlc3BvbnNlEj4KBVJlYWN0EhkucmFmdGNoYXQudjEuUmVhY3RSZXF1ZXN0GhoucmFmdGNoYXQudjEuUmVhY3RSZXNwb25zZRJWCg1MaXN0UmVhY3Rpb25zEiEucmFmdGNoYXQudjEuTGlzdFJlYWN0aW9uc1JlcXVlc3QaIi5yYWZ0Y2hhdC52MS5MaXN0UmVhY3Rpb25zUmVzcG9uc2USTQoKUGluTWVzc2FnZRIeLnJhZnRjaGF0LnYxLlBpbk1lc3NhZ2VSZXF1ZXN0Gh8ucmFmdGNoYXQudjEuUGluTWVzc2FnZVJlc3BvbnNlElAKC1NhdmVNZXNzYWdlEh8ucmFmdGNoYXQudjEuU2F2ZU1lc3NhZ2VSZXF1ZXN0GiAucmFmdGNoYXQudjEuU2F2ZU1lc3NhZ2VSZXNwb25zZRJiChFMaXN0U2F2ZWRNZXNzYWdlcxIlLnJhZnRjaGF0LnYxLkxpc3RTYXZlZE1lc3NhZ2VzUmVxdWVzdBomLnJhZnRjaGF0LnYxLkxpc3RTYXZlZE1lc3NhZ2VzUmVzcG9uc2USVgoNUmVwb3J0TWVzc2FnZRIhLnJhZnRjaGF0LnYxLlJlcG9ydE1lc3NhZ2VSZXF1ZXN0GiIucmFmdGNoYXQudjEuUmVwb3J0TWVzc2FnZVJlc3BvbnNlElMKDEhpZGVNZXNzYWdlcxIgLnJhZnRjaGF0LnYxLkhpZGVNZXNzYWdlc1JlcXVlc3QaIS5yYWZ0Y2hhdC52MS5IaWRlTWVzc2FnZXNSZXNwb25zZRJHCghNYXJrUmVhZBIcLnJhZnRjaGF0LnYxLk1hcmtSZWFkUmVxdWVzdBodLnJhZnRjaGF0LnYxLk1hcmtSZWFkUmVzcG9uc2VCJFoiZXhhbXBsZS5jb20vY2hhdC9ycGMvY2hhdHBiO2NoYXRwYmIGcHJvdG8z",[A,Y]);var k=b("ChZyYWZ0Y2hhdC92MS9yb29tLnByb3RvEgtyYWZ0Y2hhdC52MSKzBQoEUm9vbRIKCgJpZBgBIAEoCRIjCgRraW5kGAIgASgOMhUucmFmdGNoYXQudjEuUm9vbUtpbmQSDAoEbmFtZRgDIAEoCRIMCgRwZWVyGAQgASgJEi8KC2NyZWF0ZV90aW1lGAUgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIPCgdtZW1iZXJzGAYgASgEEhAKCGxhc3Rfc2VxGAcgASgEEhAKCHJlYWRfc2VxGAggASgEEg4KBnVucmVhZBgJIAEoBBINCgV0b3BpYxgKIAEoCRISCgphdmF0YXJfdXJpGAsgASgJEgwKBGRhdGEYDCABKAkSIQoFcnVsZXMYDiABKAsyEi5yYWZ0Y2hhdC52MS5SdWxlcxIRCglmaXJzdF9zZXEYDyABKAQSLwoLZGVsZXRlX3RpbWUYESABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEiUKBHJvbGUYEiABKA4yFy5yYWZ0Y2hhdC52MS5NZW1iZXJSb2xlEhcKD3VucmVhZF9tZW50aW9ucxgTIAEoBBIUCgxkaXNwbGF5X25hbWUYFSABKAkSKgoMbGFzdF9tZXNzYWdlGBYgASgLMhQucmFmdGNoYXQudjEuTWVzc2FnZRIPCgdpbnZpdGVyGBcgASgJEisKC3RocmVhZF9yb290GBAgASgLMhYucmFmdGNoYXQudjEuTWVzc2FnZUlkEkAKFW5vdGlmaWNhdGlvbl9zZXR0aW5ncxgUIAEoCzIhLnJhZnRjaGF0LnYxLk5vdGlmaWNhdGlvblNldHRpbmdzEgsKA2tleRgtIAEoCRIQCghhcmNoaXZlZBgyIAEoCBIVCg1vdGhlcl9tZW1iZXJzGDMgAygJEhgKEGF2YXRhcl9mcm9tX2hvc3QYNCABKAgioQEKFE5vdGlmaWNhdGlvblNldHRpbmdzEi0KBWxldmVsGAEgASgOMh4ucmFmdGNoYXQudjEuTm90aWZpY2F0aW9uTGV2ZWwSMQoNbXV0ZV9lbmRfdGltZRgCIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASFQoNbWFya2VkX3VucmVhZBgDIAEoCBIQCghmYXZvcml0ZRgEIAEoCCK6AwoFUnVsZXMSJQoEc2VuZBgBIAEoDjIXLnJhZnRjaGF0LnYxLk1lbWJlclJvbGUSJwoGaW52aXRlGAIgASgOMhcucmFmdGNoYXQudjEuTWVtYmVyUm9sZRInCgZ1cGRhdGUYAyABKA4yFy5yYWZ0Y2hhdC52MS5NZW1iZXJSb2xlEiYKBXJlYWN0GAQgASgOMhcucmFmdGNoYXQudjEuTWVtYmVyUm9sZRIxChBtZW50aW9uX2V2ZXJ5b25lGAUgASgOMhcucmFmdGNoYXQudjEuTWVtYmVyUm9sZRIkCgNwaW4YBiABKA4yFy5yYWZ0Y2hhdC52MS5NZW1iZXJSb2xlEiwKCXNsb3dfbW9kZRgHIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIUCgxoaWRlX2hpc3RvcnkYCCABKAgSLAoJcmV0ZW50aW9uGAkgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEi0KDHRocmVhZF9yZXBseRgKIAEoDjIXLnJhZnRjaGF0LnYxLk1lbWJlclJvbGUSFgoOZ3Vlc3RzX2FsbG93ZWQYCyABKAgiOwoVT3BlbkRpcmVjdFJvb21SZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIMCgRuYW1lGAIgASgJIjkKFk9wZW5EaXJlY3RSb29tUmVzcG9uc2USHwoEcm9vbRgBIAEoCzIRLnJhZnRjaGF0LnYxLlJvb20ixgEKEUNyZWF0ZVJvb21SZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIMCgRuYW1lGAIgASgJEiMKBGtpbmQYAyABKA4yFS5yYWZ0Y2hhdC52MS5Sb29tS2luZBINCgV0b3BpYxgEIAEoCRISCgphdmF0YXJfdXJpGAUgASgJEgwKBGRhdGEYBiABKAkSIQoFcnVsZXMYByABKAsyEi5yYWZ0Y2hhdC52MS5SdWxlcxIUCgxkaXNwbGF5X25hbWUYCCABKAkiNQoSQ3JlYXRlUm9vbVJlc3BvbnNlEh8KBHJvb20YASABKAsyES5yYWZ0Y2hhdC52MS5Sb29tIjMKDkdldFJvb21SZXF1ZXN0Eg8KB3Jvb21faWQYASABKAkSEAoIcm9vbV9rZXkYLSABKAkiMgoPR2V0Um9vbVJlc3BvbnNlEh8KBHJvb20YASABKAsyES5yYWZ0Y2hhdC52MS5Sb29tIocCChFVcGRhdGVSb29tUmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSDwoHcm9vbV9pZBgCIAEoCRIRCgRuYW1lGAMgASgJSACIAQESEgoFdG9waWMYBCABKAlIAYgBARIXCgphdmF0YXJfdXJpGAUgASgJSAKIAQESEQoEZGF0YRgGIAEoCUgDiAEBEiEKBXJ1bGVzGAcgASgLMhIucmFmdGNoYXQudjEuUnVsZXMSGQoMZGlzcGxheV9uYW1lGAggASgJSASIAQFCBwoFX25hbWVCCAoGX3RvcGljQg0KC19hdmF0YXJfdXJpQgcKBV9kYXRhQg8KDV9kaXNwbGF5X25hbWUiNQoSVXBkYXRlUm9vbVJlc3BvbnNlEh8KBHJvb20YASABKAsyES5yYWZ0Y2hhdC52MS5Sb29tIn0KDlNldFJvbGVSZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIPCgdyb29tX2lkGAIgASgJEgwKBHVzZXIYAyABKAkSJQoEcm9sZRgEIAEoDjIXLnJhZnRjaGF0LnYxLk1lbWJlclJvbGUSDwoHZW5kX2JhbhgFIAEoCCIRCg9TZXRSb2xlUmVzcG9uc2UiOgoRRGVsZXRlUm9vbVJlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEg8KB3Jvb21faWQYAiABKAkiFAoSRGVsZXRlUm9vbVJlc3BvbnNlIlIKD0pvaW5Sb29tUmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSEQoHcm9vbV9pZBgCIAEoCUgAEg4KBG5hbWUYAyABKAlIAEIGCgRyb29tIjMKEEpvaW5Sb29tUmVzcG9uc2USHwoEcm9vbRgBIAEoCzIRLnJhZnRjaGF0LnYxLlJvb20iOQoQTGVhdmVSb29tUmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSDwoHcm9vbV9pZBgCIAEoCSITChFMZWF2ZVJvb21SZXNwb25zZSJMChJBcmNoaXZlUm9vbVJlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEg8KB3Jvb21faWQYAiABKAkSDwoHcmVzdG9yZRgDIAEoCCIVChNBcmNoaXZlUm9vbVJlc3BvbnNlIhcKFUdldFVucmVhZENvdW50UmVxdWVzdCIoChZHZXRVbnJlYWRDb3VudFJlc3BvbnNlEg4KBnVucmVhZBgBIAEoDSJLChBMaXN0Um9vbXNSZXF1ZXN0EhEKCXBhZ2Vfc2l6ZRgBIAEoBRISCgpwYWdlX3Rva2VuGAIgASgJEhAKCGFyY2hpdmVkGAMgASgIIl4KEUxpc3RSb29tc1Jlc3BvbnNlEiAKBXJvb21zGAEgAygLMhEucmFmdGNoYXQudjEuUm9vbRIXCg9uZXh0X3BhZ2VfdG9rZW4YAiABKAkSDgoGY3Vyc29yGAMgASgJIkwKElNlYXJjaFJvb21zUmVxdWVzdBIPCgdwYXR0ZXJuGAEgASgJEhEKCXBhZ2Vfc2l6ZRgCIAEoBRISCgpwYWdlX3Rva2VuGAMgASgJIlAKE1NlYXJjaFJvb21zUmVzcG9uc2USIAoFcm9vbXMYASADKAsyES5yYWZ0Y2hhdC52MS5Sb29tEhcKD25leHRfcGFnZV90b2tlbhgCIAEoCSKEAQoSTGlzdE1lbWJlcnNSZXF1ZXN0Eg8KB3Jvb21faWQYASABKAkSEQoJcGFnZV9zaXplGAIgASgFEhIKCnBhZ2VfdG9rZW4YAyABKAkSJQoEcm9sZRgEIAEoDjIXLnJhZnRjaGF0LnYxLk1lbWJlclJvbGUSDwoHcGF0dGVybhgFIAEoCSJUChNMaXN0TWVtYmVyc1Jlc3BvbnNlEiQKB21lbWJlcnMYASADKAsyEy5yYWZ0Y2hhdC52MS5NZW1iZXISFwoPbmV4dF9wYWdlX3Rva2VuGAIgASgJImMKEkxpc3RUaHJlYWRzUmVxdWVzdBIPCgdyb29tX2lkGAEgASgJEhEKCXBhZ2Vfc2l6ZRgCIAEoBRISCgpwYWdlX3Rva2VuGAMgASgJEhUKDW9ubHlfZm9sbG93ZWQYBCABKAgiUgoTTGlzdFRocmVhZHNSZXNwb25zZRIiCgd0aHJlYWRzGAEgAygLMhEucmFmdGNoYXQudjEuUm9vbRIXCg9uZXh0X3BhZ2VfdG9rZW4YAiABKAkijAEKIVVwZGF0ZU5vdGlmaWNhdGlvblNldHRpbmdzUmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSDwoHcm9vbV9pZBgCIAEoCRJAChVub3RpZmljYXRpb25fc2V0dGluZ3MYAyABKAsyIS5yYWZ0Y2hhdC52MS5Ob3RpZmljYXRpb25TZXR0aW5ncyJFCiJVcGRhdGVOb3RpZmljYXRpb25TZXR0aW5nc1Jlc3BvbnNlEh8KBHJvb20YASABKAsyES5yYWZ0Y2hhdC52MS5Sb29tIk8KBk1lbWJlchIMCgRuYW1lGAEgASgJEhAKCHJlYWRfc2VxGAIgASgEEiUKBHJvbGUYAyABKA4yFy5yYWZ0Y2hhdC52MS5NZW1iZXJSb2xlKpEBChFOb3RpZmljYXRpb25MZXZlbBIiCh5OT1RJRklDQVRJT05fTEVWRUxfVU5TUEVDSUZJRUQQABIaChZOT1RJRklDQVRJT05fTEVWRUxfQUxMEAESHwobTk9USUZJQ0FUSU9OX0xFVkVMX01FTlRJT05TEAISGwoXTk9USUZJQ0FUSU9OX0xFVkVMX05PTkUQAyp+CghSb29tS2luZBIZChVST09NX0tJTkRfVU5TUEVDSUZJRUQQABIUChBST09NX0tJTkRfRElSRUNUEAESFAoQUk9PTV9LSU5EX1BVQkxJQxACEhUKEVJPT01fS0lORF9QUklWQVRFEAMSFAoQUk9PTV9LSU5EX1RIUkVBRBAEKuoBCgpNZW1iZXJSb2xlEhsKF01FTUJFUl9ST0xFX1VOU1BFQ0lGSUVEEAASFgoSTUVNQkVSX1JPTEVfQkFOTkVEEAESFAoQTUVNQkVSX1JPTEVfTk9ORRACEhcKE01FTUJFUl9ST0xFX0lOVklURUQQAxIWChJNRU1CRVJfUk9MRV9SRUFERVIQBBIWChJNRU1CRVJfUk9MRV9NRU1CRVIQBRIZChVNRU1CRVJfUk9MRV9NT0RFUkFUT1IQBhIVChFNRU1CRVJfUk9MRV9PV05FUhAHEhYKEk1FTUJFUl9ST0xFX05PQk9EWRAIMuQJCgtSb29tU2VydmljZRJZCg5PcGVuRGlyZWN0Um9vbRIiLnJhZnRjaGF0LnYxLk9wZW5EaXJlY3RSb29tUmVxdWVzdBojLnJhZnRjaGF0LnYxLk9wZW5EaXJlY3RSb29tUmVzcG9uc2USTQoKQ3JlYXRlUm9vbRIeLnJhZnRjaGF0LnYxLkNyZWF0ZVJvb21SZXF1ZXN0Gh8ucmFmdGNoYXQudjEuQ3JlYXRlUm9vbVJlc3BvbnNlEkQKB0dldFJvb20SGy5yYWZ0Y2hhdC52MS5HZXRSb29tUmVxdWVzdBocLnJhZnRjaGF0LnYxLkdldFJvb21SZXNwb25zZRJNCgpVcGRhdGVSb29tEh4ucmFmdGNoYXQudjEuVXBkYXRlUm9vbVJlcXVlc3QaHy5yYWZ0Y2hhdC52MS5VcGRhdGVSb29tUmVzcG9uc2USTQoKRGVsZXRlUm9vbRIeLnJhZnRjaGF0LnYxLkRlbGV0ZVJvb21SZXF1ZXN0Gh8ucmFmdGNoYXQudjEuRGVsZXRlUm9vbVJlc3BvbnNlEkcKCEpvaW5Sb29tEhwucmFmdGNoYXQudjEuSm9pblJvb21SZXF1ZXN0Gh0ucmFmdGNoYXQudjEuSm9pblJvb21SZXNwb25zZRJKCglMZWF2ZVJvb20SHS5yYWZ0Y2hhdC52MS5MZWF2ZVJvb21SZXF1ZXN0Gh4ucmFmdGNoYXQudjEuTGVhdmVSb29tUmVzcG9uc2USUAoLQXJjaGl2ZVJvb20SHy5yYWZ0Y2hhdC52MS5BcmNoaXZlUm9vbVJlcXVlc3QaIC5yYWZ0Y2hhdC52MS5BcmNoaXZlUm9vbVJlc3BvbnNlEkQKB1NldFJvbGUSGy5yYWZ0Y2hhdC52MS5TZXRSb2xlUmVxdWVzdBocLnJhZnRjaGF0LnYxLlNldFJvbGVSZXNwb25zZRJKCglMaXN0Um9vbXMSHS5yYWZ0Y2hhdC52MS5MaXN0Um9vbXNSZXF1ZXN0Gh4ucmFmdGNoYXQudjEuTGlzdFJvb21zUmVzcG9uc2USWQoOR2V0VW5yZWFkQ291bnQSIi5yYWZ0Y2hhdC52MS5HZXRVbnJlYWRDb3VudFJlcXVlc3QaIy5yYWZ0Y2hhdC52MS5HZXRVbnJlYWRDb3VudFJlc3BvbnNlElAKC1NlYXJjaFJvb21zEh8ucmFmdGNoYXQudjEuU2VhcmNoUm9vbXNSZXF1ZXN0GiAucmFmdGNoYXQudjEuU2VhcmNoUm9vbXNSZXNwb25zZRJQCgtMaXN0TWVtYmVycxIfLnJhZnRjaGF0LnYxLkxpc3RNZW1iZXJzUmVxdWVzdBogLnJhZnRjaGF0LnYxLkxpc3RNZW1iZXJzUmVzcG9uc2USUAoLTGlzdFRocmVhZHMSHy5yYWZ0Y2hhdC52MS5MaXN0VGhyZWFkc1JlcXVlc3QaIC5yYWZ0Y2hhdC52MS5MaXN0VGhyZWFkc1Jlc3BvbnNlEn0KGlVwZGF0ZU5vdGlmaWNhdGlvblNldHRpbmdzEi4ucmFmdGNoYXQudjEuVXBkYXRlTm90aWZpY2F0aW9uU2V0dGluZ3NSZXF1ZXN0Gi8ucmFmdGNoYXQudjEuVXBkYXRlTm90aWZpY2F0aW9uU2V0dGluZ3NSZXNwb25zZUIkWiJleGFtcGxlLmNvbS9jaGF0L3JwYy9jaGF0cGI7Y2hhdHBiYgZwcm90bzM",[V,A,x]);var ie=b("ChlyYWZ0Y2hhdC92MS9hY2NvdW50LnByb3RvEgtyYWZ0Y2hhdC52MSLfAgoHQWNjb3VudBIMCgRuYW1lGAEgASgJEi8KC2NyZWF0ZV90aW1lGAIgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIuCgpsb2dpbl90aW1lGAMgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIUCgxkaXNwbGF5X25hbWUYBCABKAkSEgoKYXZhdGFyX3VyaRgFIAEoCRIMCgRkYXRhGAYgASgJEiUKB3ByaXZhY3kYByABKAsyFC5yYWZ0Y2hhdC52MS5Qcml2YWN5EiYKBGtpbmQYCCABKA4yGC5yYWZ0Y2hhdC52MS5BY2NvdW50S2luZBIQCghvcGVyYXRvchgJIAEoCBISCgpuYW1lX2lzX2lkGAogASgIEh4KFmRpc3BsYXlfbmFtZV9mcm9tX2hvc3QYCyABKAgSGAoQYXZhdGFyX2Zyb21faG9zdBgMIAEoCCJYCgdQcml2YWN5EhUKDWhpZGVfcHJlc2VuY2UYASABKAgSGQoRaGlkZV9yZWFkX21hcmtlcnMYAiABKAgSGwoTcmVqZWN0X25ld19jb250YWN0cxgDIAEoCCJmCgdTZXNzaW9uEgoKAmlkGAEgASgJEi8KC2NyZWF0ZV90aW1lGAIgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBINCgVsYWJlbBgDIAEoCRIPCgdjdXJyZW50GAQgASgIIkwKD1JlZ2lzdGVyUmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSDAoEbmFtZRgCIAEoCRIVCghwYXNzd29yZBgDIAEoCUIDgAEBIjkKEFJlZ2lzdGVyUmVzcG9uc2USJQoHYWNjb3VudBgBIAEoCzIULnJhZnRjaGF0LnYxLkFjY291bnQiMwoMTG9naW5SZXF1ZXN0EgwKBG5hbWUYASABKAkSFQoIcGFzc3dvcmQYAiABKAlCA4ABASKVAQoNTG9naW5SZXNwb25zZRISCgV0b2tlbhgBIAEoCUIDgAEBEiUKB2FjY291bnQYAiABKAsyFC5yYWZ0Y2hhdC52MS5BY2NvdW50Ei8KC3NlcnZlcl90aW1lGAMgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIYChByZXBsYWNlZF9zZXNzaW9uGAQgASgIIioKEkNyZWF0ZUd1ZXN0UmVxdWVzdBIUCgxkaXNwbGF5X25hbWUYASABKAkigQEKE0NyZWF0ZUd1ZXN0UmVzcG9uc2USEgoFdG9rZW4YASABKAlCA4ABARIlCgdhY2NvdW50GAIgASgLMhQucmFmdGNoYXQudjEuQWNjb3VudBIvCgtzZXJ2ZXJfdGltZRgDIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXAicwoNTG9nb3V0UmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSCwoDYWxsGAIgASgIEhIKCnNlc3Npb25faWQYAyABKAkSHAoKcHVzaF90b2tlbhgEIAEoCUIDgAEBSACIAQFCDQoLX3B1c2hfdG9rZW4iEAoOTG9nb3V0UmVzcG9uc2UiYwoVQ2hhbmdlUGFzc3dvcmRSZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIZCgxvbGRfcGFzc3dvcmQYAiABKAlCA4ABARIZCgxuZXdfcGFzc3dvcmQYAyABKAlCA4ABASIsChZDaGFuZ2VQYXNzd29yZFJlc3BvbnNlEhIKBXRva2VuGAEgASgJQgOAAQEiUgoURGVsZXRlQWNjb3VudFJlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEhUKCHBhc3N3b3JkGAIgASgJQgOAAQESDQoFZXJhc2UYAyABKAgiFwoVRGVsZXRlQWNjb3VudFJlc3BvbnNlIioKFEV4cG9ydEFjY291bnRSZXF1ZXN0EhIKCnBhZ2VfdG9rZW4YASABKAkiXAoVRXhwb3J0QWNjb3VudFJlc3BvbnNlEioKB3JlY29yZHMYASADKAsyGS5yYWZ0Y2hhdC52MS5FeHBvcnRSZWNvcmQSFwoPbmV4dF9wYWdlX3Rva2VuGAIgASgJIpMDCgxFeHBvcnRSZWNvcmQSJwoHYWNjb3VudBgBIAEoCzIULnJhZnRjaGF0LnYxLkFjY291bnRIABInCgdzZXNzaW9uGAIgASgLMhQucmFmdGNoYXQudjEuU2Vzc2lvbkgAEiEKBHJvb20YAyABKAsyES5yYWZ0Y2hhdC52MS5Sb29tSAASJwoHbWVzc2FnZRgEIAEoCzIULnJhZnRjaGF0LnYxLk1lc3NhZ2VIABIzCglyZWFjdGlvbnMYBSABKAsyHi5yYWZ0Y2hhdC52MS5FeHBvcnRlZFJlYWN0aW9uc0gAEi8KDXNhdmVkX21lc3NhZ2UYBiABKAsyFi5yYWZ0Y2hhdC52MS5NZXNzYWdlSWRIABIwCg5oaWRkZW5fbWVzc2FnZRgHIAEoCzIWLnJhZnRjaGF0LnYxLk1lc3NhZ2VJZEgAEhYKDGJsb2NrZWRfdXNlchgIIAEoCUgAEi0KBnJlcG9ydBgJIAEoCzIbLnJhZnRjaGF0LnYxLkV4cG9ydGVkUmVwb3J0SABCBgoEa2luZCJNChFFeHBvcnRlZFJlYWN0aW9ucxIqCgptZXNzYWdlX2lkGAEgASgLMhYucmFmdGNoYXQudjEuTWVzc2FnZUlkEgwKBGtleXMYAiADKAkifQoORXhwb3J0ZWRSZXBvcnQSKgoKbWVzc2FnZV9pZBgBIAEoCzIWLnJhZnRjaGF0LnYxLk1lc3NhZ2VJZBIOCgZyZWFzb24YAiABKAkSLwoLY3JlYXRlX3RpbWUYAyABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wIk0KE0xpc3RBY2NvdW50c1JlcXVlc3QSDwoHcGF0dGVybhgBIAEoCRIRCglwYWdlX3NpemUYAiABKAUSEgoKcGFnZV90b2tlbhgDIAEoCSJXChRMaXN0QWNjb3VudHNSZXNwb25zZRImCghhY2NvdW50cxgBIAMoCzIULnJhZnRjaGF0LnYxLkFjY291bnQSFwoPbmV4dF9wYWdlX3Rva2VuGAIgASgJIhYKFEdldE93bkFjY291bnRSZXF1ZXN0Ij4KFUdldE93bkFjY291bnRSZXNwb25zZRIlCgdhY2NvdW50GAEgASgLMhQucmFmdGNoYXQudjEuQWNjb3VudCIoChdCYXRjaEdldEFjY291bnRzUmVxdWVzdBINCgVuYW1lcxgBIAMoCSJCChhCYXRjaEdldEFjY291bnRzUmVzcG9uc2USJgoIYWNjb3VudHMYASADKAsyFC5yYWZ0Y2hhdC52MS5BY2NvdW50IroCChRVcGRhdGVBY2NvdW50UmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSGQoMZGlzcGxheV9uYW1lGAIgASgJSACIAQESFwoKYXZhdGFyX3VyaRgDIAEoCUgBiAEBEhEKBGRhdGEYBCABKAlIAogBARIaCg1oaWRlX3ByZXNlbmNlGAUgASgISAOIAQESHgoRaGlkZV9yZWFkX21hcmtlcnMYBiABKAhIBIgBARIgChNyZWplY3RfbmV3X2NvbnRhY3RzGAcgASgISAWIAQFCDwoNX2Rpc3BsYXlfbmFtZUINCgtfYXZhdGFyX3VyaUIHCgVfZGF0YUIQCg5faGlkZV9wcmVzZW5jZUIUChJfaGlkZV9yZWFkX21hcmtlcnNCFgoUX3JlamVjdF9uZXdfY29udGFjdHMiPgoVVXBkYXRlQWNjb3VudFJlc3BvbnNlEiUKB2FjY291bnQYASABKAsyFC5yYWZ0Y2hhdC52MS5BY2NvdW50IkkKE0Jsb2NrQWNjb3VudFJlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEgwKBHVzZXIYAiABKAkSDgoGcmVtb3ZlGAMgASgIIhYKFEJsb2NrQWNjb3VudFJlc3BvbnNlIhwKGkxpc3RCbG9ja2VkQWNjb3VudHNSZXF1ZXN0IiwKG0xpc3RCbG9ja2VkQWNjb3VudHNSZXNwb25zZRINCgV1c2VycxgBIAMoCSIVChNMaXN0U2Vzc2lvbnNSZXF1ZXN0Ij4KFExpc3RTZXNzaW9uc1Jlc3BvbnNlEiYKCHNlc3Npb25zGAEgAygLMhQucmFmdGNoYXQudjEuU2Vzc2lvbiKUAQoUVXBkYXRlU2Vzc2lvblJlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEhIKBWxhYmVsGAIgASgJSACIAQESHAoKcHVzaF90b2tlbhgDIAEoCUIDgAEBSAGIAQESGwoOb2xkX3B1c2hfdG9rZW4YBCABKAlCA4ABAUIICgZfbGFiZWxCDQoLX3B1c2hfdG9rZW4iFwoVVXBkYXRlU2Vzc2lvblJlc3BvbnNlIikKGEJhdGNoR2V0UHJlc2VuY2VzUmVxdWVzdBINCgV1c2VycxgBIAMoCSJFChlCYXRjaEdldFByZXNlbmNlc1Jlc3BvbnNlEigKCXByZXNlbmNlcxgBIAMoCzIVLnJhZnRjaGF0LnYxLlByZXNlbmNlInsKCFByZXNlbmNlEgwKBHVzZXIYASABKAkSKQoFc3RhdGUYAiABKA4yGi5yYWZ0Y2hhdC52MS5QcmVzZW5jZVN0YXRlEjYKEmxhc3RfYWN0aXZpdHlfdGltZRgDIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXAqfwoNUHJlc2VuY2VTdGF0ZRIeChpQUkVTRU5DRV9TVEFURV9VTlNQRUNJRklFRBAAEhoKFlBSRVNFTkNFX1NUQVRFX09GRkxJTkUQARIXChNQUkVTRU5DRV9TVEFURV9BV0FZEAISGQoVUFJFU0VOQ0VfU1RBVEVfT05MSU5FEAMy7woKDkFjY291bnRTZXJ2aWNlEkcKCFJlZ2lzdGVyEhwucmFmdGNoYXQudjEuUmVnaXN0ZXJSZXF1ZXN0Gh0ucmFmdGNoYXQudjEuUmVnaXN0ZXJSZXNwb25zZRI+CgVMb2dpbhIZLnJhZnRjaGF0LnYxLkxvZ2luUmVxdWVzdBoaLnJhZnRjaGF0LnYxLkxvZ2luUmVzcG9uc2USUAoLQ3JlYXRlR3Vlc3QSHy5yYWZ0Y2hhdC52MS5DcmVhdGVHdWVzdFJlcXVlc3QaIC5yYWZ0Y2hhdC52MS5DcmVhdGVHdWVzdFJlc3BvbnNlEkEKBkxvZ291dBIaLnJhZnRjaGF0LnYxLkxvZ291dFJlcXVlc3QaGy5yYWZ0Y2hhdC52MS5Mb2dvdXRSZXNwb25zZRJZCg5DaGFuZ2VQYXNzd29yZBIiLnJhZnRjaGF0LnYxLkNoYW5nZVBhc3N3b3JkUmVxdWVzdBojLnJhZnRjaGF0LnYxLkNoYW5nZVBhc3N3b3JkUmVzcG9uc2USVgoNRGVsZXRlQWNjb3VudBIhLnJhZnRjaGF0LnYxLkRlbGV0ZUFjY291bnRSZXF1ZXN0GiIucmFmdGNoYXQudjEuRGVsZXRlQWNjb3VudFJlc3BvbnNlElYKDUV4cG9ydEFjY291bnQSIS5yYWZ0Y2hhdC52MS5FeHBvcnRBY2NvdW50UmVxdWVzdBoiLnJhZnRjaGF0LnYxLkV4cG9ydEFjY291bnRSZXNwb25zZRJTCgxMaXN0QWNjb3VudHMSIC5yYWZ0Y2hhdC52MS5MaXN0QWNjb3VudHNSZXF1ZXN0GiEucmFmdGNoYXQudjEuTGlzdEFjY291bnRzUmVzcG9uc2USVgoNR2V0T3duQWNjb3VudBIhLnJhZnRjaGF0LnYxLkdldE93bkFjY291bnRSZXF1ZXN0GiIucmFmdGNoYXQudjEuR2V0T3duQWNjb3VudFJlc3BvbnNlEl8KEEJhdGNoR2V0QWNjb3VudHMSJC5yYWZ0Y2hhdC52MS5CYXRjaEdldEFjY291bnRzUmVxdWVzdBolLnJhZnRjaGF0LnYxLkJhdGNoR2V0QWNjb3VudHNSZXNwb25zZRJiChFCYXRjaEdldFByZXNlbmNlcxIlLnJhZnRjaGF0LnYxLkJhdGNoR2V0UHJlc2VuY2VzUmVxdWVzdBomLnJhZnRjaGF0LnYxLkJhdGNoR2V0UHJlc2VuY2VzUmVzcG9uc2USVgoNVXBkYXRlQWNjb3VudBIhLnJhZnRjaGF0LnYxLlVwZGF0ZUFjY291bnRSZXF1ZXN0GiIucmFmdGNoYXQudjEuVXBkYXRlQWNjb3VudFJlc3BvbnNlElMKDEJsb2NrQWNjb3VudBIgLnJhZnRjaGF0LnYxLkJsb2NrQWNjb3VudFJlcXVlc3QaIS5yYWZ0Y2hhdC52MS5CbG9ja0FjY291bnRSZXNwb25zZRJoChNMaXN0QmxvY2tlZEFjY291bnRzEicucmFmdGNoYXQudjEuTGlzdEJsb2NrZWRBY2NvdW50c1JlcXVlc3QaKC5yYWZ0Y2hhdC52MS5MaXN0QmxvY2tlZEFjY291bnRzUmVzcG9uc2USUwoMTGlzdFNlc3Npb25zEiAucmFmdGNoYXQudjEuTGlzdFNlc3Npb25zUmVxdWVzdBohLnJhZnRjaGF0LnYxLkxpc3RTZXNzaW9uc1Jlc3BvbnNlElYKDVVwZGF0ZVNlc3Npb24SIS5yYWZ0Y2hhdC52MS5VcGRhdGVTZXNzaW9uUmVxdWVzdBoiLnJhZnRjaGF0LnYxLlVwZGF0ZVNlc3Npb25SZXNwb25zZUIkWiJleGFtcGxlLmNvbS9jaGF0L3JwYy9jaGF0cGI7Y2hhdHBiYgZwcm90bzM",[A,x,Y,k]);var ce=b("ChlyYWZ0Y2hhdC92MS9jbHVzdGVyLnByb3RvEgtyYWZ0Y2hhdC52MSISChBHZXRTdGF0dXNSZXF1ZXN0IocCChFHZXRTdGF0dXNSZXNwb25zZRIPCgdub2RlX2lkGAEgASgJEh8KBHJvbGUYAiABKA4yES5yYWZ0Y2hhdC52MS5Sb2xlEgwKBHRlcm0YAyABKAQSEQoJbGVhZGVyX2lkGAQgASgJEhUKDWFwcGxpZWRfaW5kZXgYBSABKAQSDQoFcmVhZHkYBiABKAgSDgoGZGV0YWlsGAcgASgJEiQKB3NlcnZlcnMYCCADKAsyEy5yYWZ0Y2hhdC52MS5TZXJ2ZXISEgoKY2x1c3Rlcl9pZBgJIAEoCRIvCgtzZXJ2ZXJfdGltZRgKIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXAiFAoSR2V0U2V0dGluZ3NSZXF1ZXN0ItUBChNHZXRTZXR0aW5nc1Jlc3BvbnNlEicKCHNldHRpbmdzGAEgASgLMhUucmFmdGNoYXQudjEuU2V0dGluZ3MSIQoZdXNlcnNfc3RhcnRfY29udmVyc2F0aW9ucxgCIAEoCBIWCg5tYXhfdGV4dF9ieXRlcxgDIAEoBRIXCg9tYXhfYXR0YWNobWVudHMYBCABKAUSFAoMc3RvcmVzX2ZpbGVzGAUgASgIEhUKDWhvc3RfYWNjb3VudHMYBiABKAgSFAoMcHVibGljX3Jvb21zGAcgASgIItgCCghTZXR0aW5ncxIuCgtlZGl0X3dpbmRvdxgBIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIwCg1kZWxldGVfd2luZG93GAIgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEiwKCXJldGVudGlvbhgDIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIWCg5ndWVzdHNfYWxsb3dlZBgEIAEoCBIbChNyZWdpc3RyYXRpb25fY2xvc2VkGAUgASgIEiAKGGxvbmdlcl9yZXRlbnRpb25fYWxsb3dlZBgGIAEoCBITCgtxdW90YV9ieXRlcxgHIAEoAxIWCg5tYXhfZmlsZV9ieXRlcxgIIAEoAxIYChBmaWxlX3F1b3RhX2J5dGVzGAkgASgDEh4KFmd1ZXN0X2ZpbGVfcXVvdGFfYnl0ZXMYCiABKAMiQwoGU2VydmVyEgoKAmlkGAEgASgJEg8KB2FkZHJlc3MYAiABKAkSDQoFdm90ZXIYAyABKAgSDQoFYWxpdmUYBCABKAgqdwoEUm9sZRIUChBST0xFX1VOU1BFQ0lGSUVEEAASEAoMUk9MRV9PVVRTSURFEAESEQoNUk9MRV9GT0xMT1dFUhACEhIKDlJPTEVfQ0FORElEQVRFEAMSDwoLUk9MRV9MRUFERVIQBBIPCgtST0xFX0ZBSUxFRBAFMq4BCg5DbHVzdGVyU2VydmljZRJKCglHZXRTdGF0dXMSHS5yYWZ0Y2hhdC52MS5HZXRTdGF0dXNSZXF1ZXN0Gh4ucmFmdGNoYXQudjEuR2V0U3RhdHVzUmVzcG9uc2USUAoLR2V0U2V0dGluZ3MSHy5yYWZ0Y2hhdC52MS5HZXRTZXR0aW5nc1JlcXVlc3QaIC5yYWZ0Y2hhdC52MS5HZXRTZXR0aW5nc1Jlc3BvbnNlQiRaImV4YW1wbGUuY29tL2NoYXQvcnBjL2NoYXRwYjtjaGF0cGJiBnByb3RvMw",[V,A]);var no=b("Ch1yYWZ0Y2hhdC9hZG1pbi92MS9hZG1pbi5wcm90bxIRcmFmdGNoYXQuYWRtaW4udjEi0QEKDk1hbmFnZWRBY2NvdW50EiUKB2FjY291bnQYASABKAsyFC5yYWZ0Y2hhdC52MS5BY2NvdW50EhAKCGRpc2FibGVkGAIgASgIEhQKDHN0b3JlZF9ieXRlcxgDIAEoAxIYCgtxdW90YV9ieXRlcxgEIAEoA0gAiAEBEhIKCmZpbGVfYnl0ZXMYBSABKAMSHQoQZmlsZV9xdW90YV9ieXRlcxgGIAEoA0gBiAEBQg4KDF9xdW90YV9ieXRlc0ITChFfZmlsZV9xdW90YV9ieXRlcyL3AQoNTWFuYWdlZFJlcG9ydBIjCgZyZXBvcnQYASABKAsyEy5yYWZ0Y2hhdC52MS5SZXBvcnQSLwoLY3JlYXRlX3RpbWUYAiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEh8KBHJvb20YAyABKAsyES5yYWZ0Y2hhdC52MS5Sb29tEhcKD21lc3NhZ2VfZGVsZXRlZBgEIAEoCBIwCgxyZXNvbHZlX3RpbWUYBSABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEhAKCHJlc29sdmVyGAYgASgJEhIKCnJlc29sdXRpb24YByABKAkiaAoEU2luaxIMCgRuYW1lGAEgASgJEiYKA2xhZxgCIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIqCgdtYXhfbGFnGAMgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uIk0KE0xpc3RBY2NvdW50c1JlcXVlc3QSDwoHcGF0dGVybhgBIAEoCRIRCglwYWdlX3NpemUYAiABKAUSEgoKcGFnZV90b2tlbhgDIAEoCSJkChRMaXN0QWNjb3VudHNSZXNwb25zZRIzCghhY2NvdW50cxgBIAMoCzIhLnJhZnRjaGF0LmFkbWluLnYxLk1hbmFnZWRBY2NvdW50EhcKD25leHRfcGFnZV90b2tlbhgCIAEoCSIvChpMaXN0TGFyZ2VzdEFjY291bnRzUmVxdWVzdBIRCglwYWdlX3NpemUYASABKAUiUgobTGlzdExhcmdlc3RBY2NvdW50c1Jlc3BvbnNlEjMKCGFjY291bnRzGAEgAygLMiEucmFmdGNoYXQuYWRtaW4udjEuTWFuYWdlZEFjY291bnQiiwEKFENyZWF0ZUFjY291bnRSZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIMCgRuYW1lGAIgASgJEiYKBGtpbmQYAyABKA4yGC5yYWZ0Y2hhdC52MS5BY2NvdW50S2luZBIVCghwYXNzd29yZBgEIAEoCUIDgAEBEhAKCG9wZXJhdG9yGAUgASgIIksKFUNyZWF0ZUFjY291bnRSZXNwb25zZRIyCgdhY2NvdW50GAEgASgLMiEucmFmdGNoYXQuYWRtaW4udjEuTWFuYWdlZEFjY291bnQitQIKFFVwZGF0ZUFjY291bnRSZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIMCgR1c2VyGAIgASgJEiYKBGtpbmQYAyABKA4yGC5yYWZ0Y2hhdC52MS5BY2NvdW50S2luZBIVCghwYXNzd29yZBgEIAEoCUIDgAEBEhUKCG9wZXJhdG9yGAUgASgISACIAQESFQoIZGlzYWJsZWQYBiABKAhIAYgBARIUCgxlbmRfc2Vzc2lvbnMYByABKAgSGAoLcXVvdGFfYnl0ZXMYCCABKANIAogBARIdChBmaWxlX3F1b3RhX2J5dGVzGAkgASgDSAOIAQFCCwoJX29wZXJhdG9yQgsKCV9kaXNhYmxlZEIOCgxfcXVvdGFfYnl0ZXNCEwoRX2ZpbGVfcXVvdGFfYnl0ZXMiSwoVVXBkYXRlQWNjb3VudFJlc3BvbnNlEjIKB2FjY291bnQYASABKAsyIS5yYWZ0Y2hhdC5hZG1pbi52MS5NYW5hZ2VkQWNjb3VudCIxChJDcmVhdGVUb2tlblJlcXVlc3QSDAoEdXNlchgBIAEoCRINCgVsYWJlbBgCIAEoCSIpChNDcmVhdGVUb2tlblJlc3BvbnNlEhIKBXRva2VuGAEgASgJQgOAAQEiSQoURGVsZXRlQWNjb3VudFJlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEgwKBHVzZXIYAiABKAkSDQoFZXJhc2UYAyABKAgiFwoVRGVsZXRlQWNjb3VudFJlc3BvbnNlIjgKElJlbGVhc2VOYW1lUmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSDAoEbmFtZRgCIAEoCSIVChNSZWxlYXNlTmFtZVJlc3BvbnNlIlgKEExpc3RSb29tc1JlcXVlc3QSDwoHcGF0dGVybhgBIAEoCRIRCglwYWdlX3NpemUYAiABKAUSEgoKcGFnZV90b2tlbhgDIAEoCRIMCgR1c2VyGAQgASgJIk4KEUxpc3RSb29tc1Jlc3BvbnNlEiAKBXJvb21zGAEgAygLMhEucmFmdGNoYXQudjEuUm9vbRIXCg9uZXh0X3BhZ2VfdG9rZW4YAiABKAkicwoSTGlzdE1lbWJlcnNSZXF1ZXN0Eg8KB3Jvb21faWQYASABKAkSEQoJcGFnZV9zaXplGAIgASgFEhIKCnBhZ2VfdG9rZW4YAyABKAkSJQoEcm9sZRgEIAEoDjIXLnJhZnRjaGF0LnYxLk1lbWJlclJvbGUiVAoTTGlzdE1lbWJlcnNSZXNwb25zZRIkCgdtZW1iZXJzGAEgAygLMhMucmFmdGNoYXQudjEuTWVtYmVyEhcKD25leHRfcGFnZV90b2tlbhgCIAEoCSJ9Cg5TZXRSb2xlUmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSDwoHcm9vbV9pZBgCIAEoCRIMCgR1c2VyGAMgASgJEiUKBHJvbGUYBCABKA4yFy5yYWZ0Y2hhdC52MS5NZW1iZXJSb2xlEg8KB2VuZF9iYW4YBSABKAgiEQoPU2V0Um9sZVJlc3BvbnNlIjoKEURlbGV0ZVJvb21SZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIPCgdyb29tX2lkGAIgASgJIhQKEkRlbGV0ZVJvb21SZXNwb25zZSJrChVEZWxldGVNZXNzYWdlc1JlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEg8KB3Jvb21faWQYAiABKAkSDAoEc2VxcxgDIAMoBBIdChVlcmFzZV9kZWxldGVkX3NlbmRlcnMYBCABKAgiGAoWRGVsZXRlTWVzc2FnZXNSZXNwb25zZSJNChJMaXN0UmVwb3J0c1JlcXVlc3QSEQoJcGFnZV9zaXplGAEgASgFEhIKCnBhZ2VfdG9rZW4YAiABKAkSEAoIcmVzb2x2ZWQYAyABKAgiYQoTTGlzdFJlcG9ydHNSZXNwb25zZRIxCgdyZXBvcnRzGAEgAygLMiAucmFmdGNoYXQuYWRtaW4udjEuTWFuYWdlZFJlcG9ydBIXCg9uZXh0X3BhZ2VfdG9rZW4YAiABKAkiUwoUUmVzb2x2ZVJlcG9ydFJlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEhEKCXJlcG9ydF9pZBgCIAEoCRISCgpyZXNvbHV0aW9uGAMgASgJIhcKFVJlc29sdmVSZXBvcnRSZXNwb25zZSIUChJHZXRTZXR0aW5nc1JlcXVlc3QihgEKE0dldFNldHRpbmdzUmVzcG9uc2USJwoIc2V0dGluZ3MYASABKAsyFS5yYWZ0Y2hhdC52MS5TZXR0aW5ncxIwCg1iYWNrdXBfd2luZG93GAIgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEhQKDHN0b3Jlc19maWxlcxgDIAEoCCKMBQoVVXBkYXRlU2V0dGluZ3NSZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIuCgtlZGl0X3dpbmRvdxgCIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIwCg1kZWxldGVfd2luZG93GAMgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEiwKCXJldGVudGlvbhgEIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIbCg5ndWVzdHNfYWxsb3dlZBgFIAEoCEgAiAEBEiAKE3JlZ2lzdHJhdGlvbl9jbG9zZWQYBiABKAhIAYgBARIlChhsb25nZXJfcmV0ZW50aW9uX2FsbG93ZWQYByABKAhIAogBARIYCgtxdW90YV9ieXRlcxgIIAEoA0gDiAEBEhsKDm1heF9maWxlX2J5dGVzGAkgASgDSASIAQESHQoQZmlsZV9xdW90YV9ieXRlcxgKIAEoA0gFiAEBEiMKFmd1ZXN0X2ZpbGVfcXVvdGFfYnl0ZXMYCyABKANIBogBARIwCg1iYWNrdXBfd2luZG93GAwgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEh8KF2NvbmZpcm1fYmFja3VwX2RlbGV0aW9uGA0gASgIQhEKD19ndWVzdHNfYWxsb3dlZEIWChRfcmVnaXN0cmF0aW9uX2Nsb3NlZEIbChlfbG9uZ2VyX3JldGVudGlvbl9hbGxvd2VkQg4KDF9xdW90YV9ieXRlc0IRCg9fbWF4X2ZpbGVfYnl0ZXNCEwoRX2ZpbGVfcXVvdGFfYnl0ZXNCGQoXX2d1ZXN0X2ZpbGVfcXVvdGFfYnl0ZXMicwoWVXBkYXRlU2V0dGluZ3NSZXNwb25zZRInCghzZXR0aW5ncxgBIAEoCzIVLnJhZnRjaGF0LnYxLlNldHRpbmdzEjAKDWJhY2t1cF93aW5kb3cYAiABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24iEgoQTGlzdFNpbmtzUmVxdWVzdCI7ChFMaXN0U2lua3NSZXNwb25zZRImCgVzaW5rcxgBIAMoCzIXLnJhZnRjaGF0LmFkbWluLnYxLlNpbmsy9gwKDEFkbWluU2VydmljZRJfCgxMaXN0QWNjb3VudHMSJi5yYWZ0Y2hhdC5hZG1pbi52MS5MaXN0QWNjb3VudHNSZXF1ZXN0GicucmFmdGNoYXQuYWRtaW4udjEuTGlzdEFjY291bnRzUmVzcG9uc2USdAoTTGlzdExhcmdlc3RBY2NvdW50cxItLnJhZnRjaGF0LmFkbWluLnYxLkxpc3RMYXJnZXN0QWNjb3VudHNSZXF1ZXN0Gi4ucmFmdGNoYXQuYWRtaW4udjEuTGlzdExhcmdlc3RBY2NvdW50c1Jlc3BvbnNlEmIKDUNyZWF0ZUFjY291bnQSJy5yYWZ0Y2hhdC5hZG1pbi52MS5DcmVhdGVBY2NvdW50UmVxdWVzdBooLnJhZnRjaGF0LmFkbWluLnYxLkNyZWF0ZUFjY291bnRSZXNwb25zZRJiCg1VcGRhdGVBY2NvdW50EicucmFmdGNoYXQuYWRtaW4udjEuVXBkYXRlQWNjb3VudFJlcXVlc3QaKC5yYWZ0Y2hhdC5hZG1pbi52MS5VcGRhdGVBY2NvdW50UmVzcG9uc2USXAoLQ3JlYXRlVG9rZW4SJS5yYWZ0Y2hhdC5hZG1pbi52MS5DcmVhdGVUb2tlblJlcXVlc3QaJi5yYWZ0Y2hhdC5hZG1pbi52MS5DcmVhdGVUb2tlblJlc3BvbnNlEmIKDURlbGV0ZUFjY291bnQSJy5yYWZ0Y2hhdC5hZG1pbi52MS5EZWxldGVBY2NvdW50UmVxdWVzdBooLnJhZnRjaGF0LmFkbWluLnYxLkRlbGV0ZUFjY291bnRSZXNwb25zZRJcCgtSZWxlYXNlTmFtZRIlLnJhZnRjaGF0LmFkbWluLnYxLlJlbGVhc2VOYW1lUmVxdWVzdBomLnJhZnRjaGF0LmFkbWluLnYxLlJlbGVhc2VOYW1lUmVzcG9uc2USVgoJTGlzdFJvb21zEiMucmFmdGNoYXQuYWRtaW4udjEuTGlzdFJvb21zUmVxdWVzdBokLnJhZnRjaGF0LmFkbWluLnYxLkxpc3RSb29tc1Jlc3BvbnNlElwKC0xpc3RNZW1iZXJzEiUucmFmdGNoYXQuYWRtaW4udjEuTGlzdE1lbWJlcnNSZXF1ZXN0GiYucmFmdGNoYXQuYWRtaW4udjEuTGlzdE1lbWJlcnNSZXNwb25zZRJQCgdTZXRSb2xlEiEucmFmdGNoYXQuYWRtaW4udjEuU2V0Um9sZVJlcXVlc3QaIi5yYWZ0Y2hhdC5hZG1pbi52MS5TZXRSb2xlUmVzcG9uc2USWQoKRGVsZXRlUm9vbRIkLnJhZnRjaGF0LmFkbWluLnYxLkRlbGV0ZVJvb21SZXF1ZXN0GiUucmFmdGNoYXQuYWRtaW4udjEuRGVsZXRlUm9vbVJlc3BvbnNlEmUKDkRlbGV0ZU1lc3NhZ2VzEigucmFmdGNoYXQuYWRtaW4udjEuRGVsZXRlTWVzc2FnZXNSZXF1ZXN0GikucmFmdGNoYXQuYWRtaW4udjEuRGVsZXRlTWVzc2FnZXNSZXNwb25zZRJcCgtMaXN0UmVwb3J0cxIlLnJhZnRjaGF0LmFkbWluLnYxLkxpc3RSZXBvcnRzUmVxdWVzdBomLnJhZnRjaGF0LmFkbWluLnYxLkxpc3RSZXBvcnRzUmVzcG9uc2USYgoNUmVzb2x2ZVJlcG9ydBInLnJhZnRjaGF0LmFkbWluLnYxLlJlc29sdmVSZXBvcnRSZXF1ZXN0GigucmFmdGNoYXQuYWRtaW4udjEuUmVzb2x2ZVJlcG9ydFJlc3BvbnNlElwKC0dldFNldHRpbmdzEiUucmFmdGNoYXQuYWRtaW4udjEuR2V0U2V0dGluZ3NSZXF1ZXN0GiYucmFmdGNoYXQuYWRtaW4udjEuR2V0U2V0dGluZ3NSZXNwb25zZRJlCg5VcGRhdGVTZXR0aW5ncxIoLnJhZnRjaGF0LmFkbWluLnYxLlVwZGF0ZVNldHRpbmdzUmVxdWVzdBopLnJhZnRjaGF0LmFkbWluLnYxLlVwZGF0ZVNldHRpbmdzUmVzcG9uc2USVgoJTGlzdFNpbmtzEiMucmFmdGNoYXQuYWRtaW4udjEuTGlzdFNpbmtzUmVxdWVzdBokLnJhZnRjaGF0LmFkbWluLnYxLkxpc3RTaW5rc1Jlc3BvbnNlQiZaJGV4YW1wbGUuY29tL2NoYXQvcnBjL2FkbWlucGI7YWRtaW5wYmIGcHJvdG8z",[V,A,ie,ce,x,Y,k]);var Bt=I(no,0);var oo=b("Ch9yYWZ0Y2hhdC9hZG1pbi92MS9jbHVzdGVyLnByb3RvEhFyYWZ0Y2hhdC5hZG1pbi52MSK6AwoNQ2x1c3RlclN0YXR1cxIPCgdub2RlX2lkGAEgASgJEhIKCmNsdXN0ZXJfaWQYAiABKAkSEQoJbGVhZGVyX2lkGAMgASgJEh8KBHJvbGUYBCABKA4yES5yYWZ0Y2hhdC52MS5Sb2xlEg0KBXJlYWR5GAUgASgIEg4KBmRldGFpbBgGIAEoCRIMCgR0ZXJtGAcgASgEEhcKD2NvbW1pdHRlZF9pbmRleBgIIAEoBBIVCg1hcHBsaWVkX2luZGV4GAkgASgEEhYKDnZlcmlmaWVkX2luZGV4GAogASgEEg0KBWxldmVsGAsgASgNEhUKDXBlbmRpbmdfbGV2ZWwYESABKA0SDgoGdm90ZXJzGAwgASgFEhoKEmZhaWx1cmVzX3RvbGVyYXRlZBgNIAEoBRIqCgdzZXJ2ZXJzGA4gAygLMhkucmFmdGNoYXQuYWRtaW4udjEuU2VydmVyEiwKCGZpbmRpbmdzGA8gAygLMhoucmFmdGNoYXQuYWRtaW4udjEuRmluZGluZxIvCgZiYWNrdXAYECABKAsyHy5yYWZ0Y2hhdC5hZG1pbi52MS5CYWNrdXBTdGF0dXMi7wEKDEJhY2t1cFN0YXR1cxIpCgZ3aW5kb3cYASABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SJgoDYWdlGAIgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEi8KC29sZGVzdF90aW1lGAMgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBISCgpiYXNlX2J5dGVzGAQgASgDEhMKC3N0YXRlX2J5dGVzGAUgASgDEjIKDnJlYWRfYmFja190aW1lGAYgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcCLWAQoGU2VydmVyEgoKAmlkGAEgASgJEg8KB2FkZHJlc3MYAiABKAkSKwoEcm9sZRgDIAEoDjIdLnJhZnRjaGF0LmFkbWluLnYxLlNlcnZlclJvbGUSDQoFYWxpdmUYBCABKAgSDwoHbGVhdmluZxgFIAEoCBILCgNsYWcYBiABKAQSNgoSbGFzdF9yZXNwb25zZV90aW1lGAcgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIMCgR6b25lGAggASgJEg8KB3N0b3BwZWQYCSABKAgiVQoHRmluZGluZxIMCgRjb2RlGAEgASgJEg8KB25vZGVfaWQYAiABKAkSEAoIY3JpdGljYWwYAyABKAgSDAoEdGV4dBgEIAEoCRILCgNmaXgYBSABKAkiYgoEU3RlcBItCgZhY3Rpb24YASABKA4yHS5yYWZ0Y2hhdC5hZG1pbi52MS5TdGVwQWN0aW9uEg8KB25vZGVfaWQYAiABKAkSGgoSZmFpbHVyZXNfdG9sZXJhdGVkGAMgASgFIhIKEEdldFN0YXR1c1JlcXVlc3QiRQoRR2V0U3RhdHVzUmVzcG9uc2USMAoGc3RhdHVzGAEgASgLMiAucmFmdGNoYXQuYWRtaW4udjEuQ2x1c3RlclN0YXR1cyIRCg9EaWFnbm9zZVJlcXVlc3QiRAoQRGlhZ25vc2VSZXNwb25zZRIwCgZzdGF0dXMYASABKAsyIC5yYWZ0Y2hhdC5hZG1pbi52MS5DbHVzdGVyU3RhdHVzIjsKFFJlbW92ZVNlcnZlcnNSZXF1ZXN0EhAKCG5vZGVfaWRzGAEgAygJEhEKCXBsYW5fb25seRgCIAEoCCI/ChVSZW1vdmVTZXJ2ZXJzUmVzcG9uc2USJgoFc3RlcHMYASADKAsyFy5yYWZ0Y2hhdC5hZG1pbi52MS5TdGVwIiYKEktlZXBTZXJ2ZXJzUmVxdWVzdBIQCghub2RlX2lkcxgBIAMoCSIVChNLZWVwU2VydmVyc1Jlc3BvbnNlIiwKGVRyYW5zZmVyTGVhZGVyc2hpcFJlcXVlc3QSDwoHbm9kZV9pZBgBIAEoCSIcChpUcmFuc2ZlckxlYWRlcnNoaXBSZXNwb25zZSIiChFSYWlzZUxldmVsUmVxdWVzdBINCgVsZXZlbBgBIAEoDSIUChJSYWlzZUxldmVsUmVzcG9uc2UqcgoKU2VydmVyUm9sZRIbChdTRVJWRVJfUk9MRV9VTlNQRUNJRklFRBAAEhUKEVNFUlZFUl9ST0xFX1ZPVEVSEAESFwoTU0VSVkVSX1JPTEVfU1RBTkRCWRACEhcKE1NFUlZFUl9ST0xFX1JFUExJQ0EQAyqlAQoKU3RlcEFjdGlvbhIbChdTVEVQX0FDVElPTl9VTlNQRUNJRklFRBAAEhwKGFNURVBfQUNUSU9OX0JFQ09NRV9WT1RFUhABEh4KGlNURVBfQUNUSU9OX0JFQ09NRV9TVEFOREJZEAISHQoZU1RFUF9BQ1RJT05fQkVDT01FX0xFQURFUhADEh0KGVNURVBfQUNUSU9OX0xFQVZFX0NMVVNURVIQBDLNBAoOQ2x1c3RlclNlcnZpY2USVgoJR2V0U3RhdHVzEiMucmFmdGNoYXQuYWRtaW4udjEuR2V0U3RhdHVzUmVxdWVzdBokLnJhZnRjaGF0LmFkbWluLnYxLkdldFN0YXR1c1Jlc3BvbnNlElMKCERpYWdub3NlEiIucmFmdGNoYXQuYWRtaW4udjEuRGlhZ25vc2VSZXF1ZXN0GiMucmFmdGNoYXQuYWRtaW4udjEuRGlhZ25vc2VSZXNwb25zZRJiCg1SZW1vdmVTZXJ2ZXJzEicucmFmdGNoYXQuYWRtaW4udjEuUmVtb3ZlU2VydmVyc1JlcXVlc3QaKC5yYWZ0Y2hhdC5hZG1pbi52MS5SZW1vdmVTZXJ2ZXJzUmVzcG9uc2USXAoLS2VlcFNlcnZlcnMSJS5yYWZ0Y2hhdC5hZG1pbi52MS5LZWVwU2VydmVyc1JlcXVlc3QaJi5yYWZ0Y2hhdC5hZG1pbi52MS5LZWVwU2VydmVyc1Jlc3BvbnNlEnEKElRyYW5zZmVyTGVhZGVyc2hpcBIsLnJhZnRjaGF0LmFkbWluLnYxLlRyYW5zZmVyTGVhZGVyc2hpcFJlcXVlc3QaLS5yYWZ0Y2hhdC5hZG1pbi52MS5UcmFuc2ZlckxlYWRlcnNoaXBSZXNwb25zZRJZCgpSYWlzZUxldmVsEiQucmFmdGNoYXQuYWRtaW4udjEuUmFpc2VMZXZlbFJlcXVlc3QaJS5yYWZ0Y2hhdC5hZG1pbi52MS5SYWlzZUxldmVsUmVzcG9uc2VCJlokZXhhbXBsZS5jb20vY2hhdC9ycGMvYWRtaW5wYjthZG1pbnBiYgZwcm90bzM",[V,A,ce]);var Xt=I(oo,0);var so=b("ChxyYWZ0Y2hhdC9hZG1pbi92MS9ob3N0LnByb3RvEhFyYWZ0Y2hhdC5hZG1pbi52MSJ9ChFFbnN1cmVVc2VyUmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSDAoEdXNlchgCIAEoCRIUCgxkaXNwbGF5X25hbWUYAyABKAkSEgoKYXZhdGFyX3VyaRgEIAEoCRIRCgRkYXRhGAUgASgJSACIAQFCBwoFX2RhdGEiFAoSRW5zdXJlVXNlclJlc3BvbnNlIp8CChFFbnN1cmVSb29tUmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSCwoDa2V5GAIgASgJEhkKDGRpc3BsYXlfbmFtZRgDIAEoCUgAiAEBEhEKBGRhdGEYBCABKAlIAYgBARIhCgVydWxlcxgFIAEoCzISLnJhZnRjaGF0LnYxLlJ1bGVzEg8KB21lbWJlcnMYBiADKAkSDgoGdW5yZWFkGAcgASgEEhUKDXJlbW92ZV9vdGhlcnMYCCABKAgSEgoFdG9waWMYCSABKAlIAogBARIXCgphdmF0YXJfdXJpGAogASgJSAOIAQFCDwoNX2Rpc3BsYXlfbmFtZUIHCgVfZGF0YUIICgZfdG9waWNCDQoLX2F2YXRhcl91cmkiNQoSRW5zdXJlUm9vbVJlc3BvbnNlEh8KBHJvb20YASABKAsyES5yYWZ0Y2hhdC52MS5Sb29tIh4KD0ZpbmRSb29tUmVxdWVzdBILCgNrZXkYASABKAkiMwoQRmluZFJvb21SZXNwb25zZRIfCgRyb29tGAEgASgLMhEucmFmdGNoYXQudjEuUm9vbSJOChRSZW1vdmVNZW1iZXJzUmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSDwoHcm9vbV9pZBgCIAEoCRIPCgdtZW1iZXJzGAMgAygJIhcKFVJlbW92ZU1lbWJlcnNSZXNwb25zZSJeCgtQb3N0UmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSKQoHbWVzc2FnZRgCIAEoCzIYLnJhZnRjaGF0LnYxLlNlbmRSZXF1ZXN0Eg4KBnNlbmRlchgDIAEoCSI1CgxQb3N0UmVzcG9uc2USJQoHcmVjZWlwdBgBIAEoCzIULnJhZnRjaGF0LnYxLlJlY2VpcHQiXAoRQXBwZW5kUG9zdFJlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEjEKBmFwcGVuZBgCIAEoCzIhLnJhZnRjaGF0LnYxLkFwcGVuZE1lc3NhZ2VSZXF1ZXN0IhQKEkFwcGVuZFBvc3RSZXNwb25zZSJcChFVcGRhdGVQb3N0UmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSMQoGdXBkYXRlGAIgASgLMiEucmFmdGNoYXQudjEuVXBkYXRlTWVzc2FnZVJlcXVlc3QiFAoSVXBkYXRlUG9zdFJlc3BvbnNlIkYKE1JlYWRNZXNzYWdlc1JlcXVlc3QSLwoFcXVlcnkYASABKAsyIC5yYWZ0Y2hhdC52MS5MaXN0TWVzc2FnZXNSZXF1ZXN0IkcKFFJlYWRNZXNzYWdlc1Jlc3BvbnNlEi8KBHBhZ2UYASABKAsyIS5yYWZ0Y2hhdC52MS5MaXN0TWVzc2FnZXNSZXNwb25zZSIuCg9SZWFkRmlsZVJlcXVlc3QSCwoDdXJpGAEgASgJEg4KBm9mZnNldBgCIAEoBCJNChBSZWFkRmlsZVJlc3BvbnNlEisKCmF0dGFjaG1lbnQYASABKAsyFy5yYWZ0Y2hhdC52MS5BdHRhY2htZW50EgwKBGRhdGEYAiABKAwiowYKFUltcG9ydE1lc3NhZ2VzUmVxdWVzdBIPCgdyb29tX2lkGAEgASgJEhAKCHJvb21fa2V5GAogASgJEhEKCXJvb21fbmFtZRgCIAEoCRIRCglzb3VyY2VfaWQYDCABKAkSDgoGcHVibGljGA0gASgIEhQKDGRpcmVjdF91c2VycxgDIAMoCRIUCgxkaXNwbGF5X25hbWUYBCABKAkSDQoFdG9waWMYBSABKAkSDwoHbWVtYmVycxgGIAMoCRIVCg1vdGhlcl9tZW1iZXJzGBMgAygJEjQKCG1lc3NhZ2VzGAcgAygLMiIucmFmdGNoYXQuYWRtaW4udjEuSW1wb3J0ZWRNZXNzYWdlElEKDWRpc3BsYXlfbmFtZXMYCCADKAsyOi5yYWZ0Y2hhdC5hZG1pbi52MS5JbXBvcnRNZXNzYWdlc1JlcXVlc3QuRGlzcGxheU5hbWVzRW50cnkSFQoNdmFsaWRhdGVfb25seRgJIAEoCBIXCg9jb25maXJtZWRfdXNlcnMYCyADKAkSVAoPdXNlcl9zb3VyY2VfaWRzGA4gAygLMjsucmFmdGNoYXQuYWRtaW4udjEuSW1wb3J0TWVzc2FnZXNSZXF1ZXN0LlVzZXJTb3VyY2VJZHNFbnRyeRI3CgdkZXRhaWxzGA8gASgLMiYucmFmdGNoYXQuYWRtaW4udjEuSW1wb3J0ZWRSb29tRGV0YWlscxI6CgttZW1iZXJzaGlwcxgQIAMoCzIlLnJhZnRjaGF0LmFkbWluLnYxLkltcG9ydGVkTWVtYmVyc2hpcBIuCgV1c2VycxgRIAMoCzIfLnJhZnRjaGF0LmFkbWluLnYxLkltcG9ydGVkVXNlchIvCgtleHBvcnRfdGltZRgSIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXAaMwoRRGlzcGxheU5hbWVzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ARo0ChJVc2VyU291cmNlSWRzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASKlAQoTSW1wb3J0ZWRSb29tRGV0YWlscxIhCgVydWxlcxgBIAEoCzISLnJhZnRjaGF0LnYxLlJ1bGVzEhIKCmF2YXRhcl91cmkYAiABKAkSGAoQYXZhdGFyX2Zyb21faG9zdBgDIAEoCBIMCgRkYXRhGAQgASgJEi8KC2NyZWF0ZV90aW1lGAUgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcCLoAgoSSW1wb3J0ZWRNZW1iZXJzaGlwEgwKBHVzZXIYASABKAkSJQoEcm9sZRgCIAEoDjIXLnJhZnRjaGF0LnYxLk1lbWJlclJvbGUSLgoNcmVzdHJpY3RlZF9ieRgDIAEoDjIXLnJhZnRjaGF0LnYxLk1lbWJlclJvbGUSDwoHaW52aXRlchgEIAEoCRITCgt0aHJlYWRfcm9vdBgFIAEoCRIVCg1maXJzdF92aXNpYmxlGAYgASgJEjYKEmZpcnN0X3Zpc2libGVfdGltZRgHIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASFAoMZmlyc3RfdW5yZWFkGAggASgJEkAKFW5vdGlmaWNhdGlvbl9zZXR0aW5ncxgJIAEoCzIhLnJhZnRjaGF0LnYxLk5vdGlmaWNhdGlvblNldHRpbmdzEhAKCGFyY2hpdmVkGAogASgIEg4KBmhpZGRlbhgLIAMoCSKXAwoMSW1wb3J0ZWRVc2VyEgwKBG5hbWUYASABKAkSEQoJc291cmNlX2lkGAIgASgJEg8KB2RlbGV0ZWQYAyABKAgSJgoEa2luZBgEIAEoDjIYLnJhZnRjaGF0LnYxLkFjY291bnRLaW5kEhAKCGhvc3RfYm90GAUgASgIEhAKCGRpc2FibGVkGAYgASgIEhQKDGRpc3BsYXlfbmFtZRgHIAEoCRIeChZkaXNwbGF5X25hbWVfZnJvbV9ob3N0GAggASgIEhIKCmF2YXRhcl91cmkYCSABKAkSGAoQYXZhdGFyX2Zyb21faG9zdBgKIAEoCBIMCgRkYXRhGAsgASgJEiUKB3ByaXZhY3kYDCABKAsyFC5yYWZ0Y2hhdC52MS5Qcml2YWN5Ei8KC2NyZWF0ZV90aW1lGA0gASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIuCgpsb2dpbl90aW1lGA4gASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIPCgdibG9ja2VkGA8gAygJIvEDCg9JbXBvcnRlZE1lc3NhZ2USCgoCaWQYASABKAkSDgoGc2VuZGVyGAIgASgJEi8KC2NyZWF0ZV90aW1lGAMgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIvCgt1cGRhdGVfdGltZRgEIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASEAoIcmVwbHlfdG8YBSABKAkSEwoLdGhyZWFkX3Jvb3QYBiABKAkSNgoJcmVhY3Rpb25zGAcgAygLMiMucmFmdGNoYXQuYWRtaW4udjEuSW1wb3J0ZWRSZWFjdGlvbhIMCgR0ZXh0GAggASgJEhAKCG1lbnRpb25zGAkgAygJEiwKC2F0dGFjaG1lbnRzGAogAygLMhcucmFmdGNoYXQudjEuQXR0YWNobWVudBIMCgRkYXRhGAsgASgJEgwKBHR5cGUYDCABKAkSDgoGcGlubmVkGA0gASgIEg4KBnN5c3RlbRgOIAEoCBIZChFtZW50aW9uc19ldmVyeW9uZRgPIAEoCBIOCgZzaWxlbnQYECABKAgSDwoHY2hvaWNlcxgRIAMoCRIRCglyZXF1ZXN0ZXIYEiABKAkSFwoPc2hvd3NfcmVxdWVzdGVyGBMgASgIEg8KB2RlbGV0ZWQYFCABKAgiLgoQSW1wb3J0ZWRSZWFjdGlvbhILCgNrZXkYASABKAkSDQoFdXNlcnMYAiADKAkinwEKFkltcG9ydE1lc3NhZ2VzUmVzcG9uc2USDwoHcm9vbV9pZBgBIAEoCRINCgVhZGRlZBgCIAEoBRIQCghleGlzdGluZxgDIAEoBRIsCgVub3RlcxgEIAMoCzIdLnJhZnRjaGF0LmFkbWluLnYxLkltcG9ydE5vdGUSEwoLbmV3X2luZGV4ZXMYBSADKAUSEAoIbmV3X3Jvb20YBiABKAgiWgoKSW1wb3J0Tm90ZRINCgVpbmRleBgBIAEoBRIvCgRraW5kGAIgASgOMiEucmFmdGNoYXQuYWRtaW4udjEuSW1wb3J0Tm90ZUtpbmQSDAoEdGV4dBgDIAEoCSJ6ChFJbXBvcnRGaWxlUmVxdWVzdBIRCgl1cGxvYWRfaWQYASABKAkSDgoGb2Zmc2V0GAIgASgEEgwKBGRhdGEYAyABKAwSDAoEbmFtZRgEIAEoCRISCgpzaXplX2J5dGVzGAUgASgEEhIKCm1lZGlhX3R5cGUYBiABKAkiVAoSSW1wb3J0RmlsZVJlc3BvbnNlEhEKCXVwbG9hZF9pZBgBIAEoCRIrCgphdHRhY2htZW50GAIgASgLMhcucmFmdGNoYXQudjEuQXR0YWNobWVudCI6ChJFeHBvcnRSb29tc1JlcXVlc3QSEAoIcm9vbV9pZHMYASADKAkSEgoKcGFnZV90b2tlbhgCIAEoCSJiChNFeHBvcnRSb29tc1Jlc3BvbnNlEjIKB3JlY29yZHMYASADKAsyIS5yYWZ0Y2hhdC5hZG1pbi52MS5FeHBvcnRlZFJlY29yZBIXCg9uZXh0X3BhZ2VfdG9rZW4YAiABKAkixgEKDkV4cG9ydGVkUmVjb3JkEjgKBHJvb20YASABKAsyKC5yYWZ0Y2hhdC5hZG1pbi52MS5JbXBvcnRNZXNzYWdlc1JlcXVlc3RIABI1CgdtZXNzYWdlGAIgASgLMiIucmFmdGNoYXQuYWRtaW4udjEuSW1wb3J0ZWRNZXNzYWdlSAASOwoKbWVtYmVyc2hpcBgDIAEoCzIlLnJhZnRjaGF0LmFkbWluLnYxLkltcG9ydGVkTWVtYmVyc2hpcEgAQgYKBGtpbmQiIwoSRXhwb3J0VXNlcnNSZXF1ZXN0Eg0KBW5hbWVzGAEgAygJIkUKE0V4cG9ydFVzZXJzUmVzcG9uc2USLgoFdXNlcnMYASADKAsyHy5yYWZ0Y2hhdC5hZG1pbi52MS5JbXBvcnRlZFVzZXIqiwEKDkltcG9ydE5vdGVLaW5kEiAKHElNUE9SVF9OT1RFX0tJTkRfVU5TUEVDSUZJRUQQABIcChhJTVBPUlRfTk9URV9LSU5EX0NMRUFORUQQARIaChZJTVBPUlRfTk9URV9LSU5EX0VNUFRZEAISHQoZSU1QT1JUX05PVEVfS0lORF9SRUpFQ1RFRBADMq8JCgtIb3N0U2VydmljZRJZCgpFbnN1cmVVc2VyEiQucmFmdGNoYXQuYWRtaW4udjEuRW5zdXJlVXNlclJlcXVlc3QaJS5yYWZ0Y2hhdC5hZG1pbi52MS5FbnN1cmVVc2VyUmVzcG9uc2USWQoKRW5zdXJlUm9vbRIkLnJhZnRjaGF0LmFkbWluLnYxLkVuc3VyZVJvb21SZXF1ZXN0GiUucmFmdGNoYXQuYWRtaW4udjEuRW5zdXJlUm9vbVJlc3BvbnNlElMKCEZpbmRSb29tEiIucmFmdGNoYXQuYWRtaW4udjEuRmluZFJvb21SZXF1ZXN0GiMucmFmdGNoYXQuYWRtaW4udjEuRmluZFJvb21SZXNwb25zZRJiCg1SZW1vdmVNZW1iZXJzEicucmFmdGNoYXQuYWRtaW4udjEuUmVtb3ZlTWVtYmVyc1JlcXVlc3QaKC5yYWZ0Y2hhdC5hZG1pbi52MS5SZW1vdmVNZW1iZXJzUmVzcG9uc2USRwoEUG9zdBIeLnJhZnRjaGF0LmFkbWluLnYxLlBvc3RSZXF1ZXN0Gh8ucmFmdGNoYXQuYWRtaW4udjEuUG9zdFJlc3BvbnNlElkKCkFwcGVuZFBvc3QSJC5yYWZ0Y2hhdC5hZG1pbi52MS5BcHBlbmRQb3N0UmVxdWVzdBolLnJhZnRjaGF0LmFkbWluLnYxLkFwcGVuZFBvc3RSZXNwb25zZRJZCgpVcGRhdGVQb3N0EiQucmFmdGNoYXQuYWRtaW4udjEuVXBkYXRlUG9zdFJlcXVlc3QaJS5yYWZ0Y2hhdC5hZG1pbi52MS5VcGRhdGVQb3N0UmVzcG9uc2USXwoMUmVhZE1lc3NhZ2VzEiYucmFmdGNoYXQuYWRtaW4udjEuUmVhZE1lc3NhZ2VzUmVxdWVzdBonLnJhZnRjaGF0LmFkbWluLnYxLlJlYWRNZXNzYWdlc1Jlc3BvbnNlElMKCFJlYWRGaWxlEiIucmFmdGNoYXQuYWRtaW4udjEuUmVhZEZpbGVSZXF1ZXN0GiMucmFmdGNoYXQuYWRtaW4udjEuUmVhZEZpbGVSZXNwb25zZRJlCg5JbXBvcnRNZXNzYWdlcxIoLnJhZnRjaGF0LmFkbWluLnYxLkltcG9ydE1lc3NhZ2VzUmVxdWVzdBopLnJhZnRjaGF0LmFkbWluLnYxLkltcG9ydE1lc3NhZ2VzUmVzcG9uc2USWQoKSW1wb3J0RmlsZRIkLnJhZnRjaGF0LmFkbWluLnYxLkltcG9ydEZpbGVSZXF1ZXN0GiUucmFmdGNoYXQuYWRtaW4udjEuSW1wb3J0RmlsZVJlc3BvbnNlElwKC0V4cG9ydFJvb21zEiUucmFmdGNoYXQuYWRtaW4udjEuRXhwb3J0Um9vbXNSZXF1ZXN0GiYucmFmdGNoYXQuYWRtaW4udjEuRXhwb3J0Um9vbXNSZXNwb25zZRJcCgtFeHBvcnRVc2VycxIlLnJhZnRjaGF0LmFkbWluLnYxLkV4cG9ydFVzZXJzUmVxdWVzdBomLnJhZnRjaGF0LmFkbWluLnYxLkV4cG9ydFVzZXJzUmVzcG9uc2VCJlokZXhhbXBsZS5jb20vY2hhdC9ycGMvYWRtaW5wYjthZG1pbnBiYgZwcm90bzM",[A,ie,x,Y,k]);var Ft=I(so,0);function Da(e){let{getStatus:t,diagnose:o}=P(Xt,e.transport);return{...P(Bt,e.transport),getStatus:t,diagnose:o}}var Qa=e=>P(Ft,e.transport);export{Da as createAdminClient,Qa as createHostClient};
+var _;(function(e){e[e.Canceled=1]="Canceled",e[e.Unknown=2]="Unknown",e[e.InvalidArgument=3]="InvalidArgument",e[e.DeadlineExceeded=4]="DeadlineExceeded",e[e.NotFound=5]="NotFound",e[e.AlreadyExists=6]="AlreadyExists",e[e.PermissionDenied=7]="PermissionDenied",e[e.ResourceExhausted=8]="ResourceExhausted",e[e.FailedPrecondition=9]="FailedPrecondition",e[e.Aborted=10]="Aborted",e[e.OutOfRange=11]="OutOfRange",e[e.Unimplemented=12]="Unimplemented",e[e.Internal=13]="Internal",e[e.Unavailable=14]="Unavailable",e[e.DataLoss=15]="DataLoss",e[e.Unauthenticated=16]="Unauthenticated"})(_||(_={}));function ce(e,t){return e!==null&&typeof e=="object"&&"$typeName"in e&&typeof e.$typeName=="string"?t===void 0?!0:t.typeName===e.$typeName:!1}var m;(function(e){e[e.DOUBLE=1]="DOUBLE",e[e.FLOAT=2]="FLOAT",e[e.INT64=3]="INT64",e[e.UINT64=4]="UINT64",e[e.INT32=5]="INT32",e[e.FIXED64=6]="FIXED64",e[e.FIXED32=7]="FIXED32",e[e.BOOL=8]="BOOL",e[e.STRING=9]="STRING",e[e.BYTES=12]="BYTES",e[e.UINT32=13]="UINT32",e[e.SFIXED32=15]="SFIXED32",e[e.SFIXED64=16]="SFIXED64",e[e.SINT32=17]="SINT32",e[e.SINT64=18]="SINT64"})(m||(m={}));function Ee(){let e=this.buf,t=this.pos,u=0,n=0;for(let o=0;o<28;o+=7){let a=e[t++];if(u|=(a&127)<<o,(a&128)==0){this.pos=t,this.assertBounds(),this.varint64Lo=u,this.varint64Hi=n;return}}let s=e[t++];if(u|=(s&15)<<28,n=(s&112)>>4,(s&128)==0){this.pos=t,this.assertBounds(),this.varint64Lo=u,this.varint64Hi=n;return}for(let o=3;o<=31;o+=7){let a=e[t++];if(n|=(a&127)<<o,(a&128)==0){this.pos=t,this.assertBounds(),this.varint64Lo=u,this.varint64Hi=n;return}}throw new Error("invalid varint")}var Z=4294967296;function pe(e){let t=e[0]==="-";t&&(e=e.slice(1));let u=1e6,n=0,s=0;function o(a,r){let c=Number(e.slice(a,r));s*=u,n=n*u+c,n>=Z&&(s=s+(n/Z|0),n=n%Z)}return o(-24,-18),o(-18,-12),o(-12,-6),o(-6),t?xe(n,s):fe(n,s)}function Me(e,t){let u=fe(e,t),n=u.hi&2147483648;n&&(u=xe(u.lo,u.hi));let s=me(u.lo,u.hi);return n?"-"+s:s}function me(e,t){if({lo:e,hi:t}=w0(e,t),t<=2097151)return String(Z*t+e);let u=e&16777215,n=(e>>>24|t<<8)&16777215,s=t>>16&65535,o=u+n*6777216+s*6710656,a=n+s*8147497,r=s*2,c=1e7;return o>=c&&(a+=Math.floor(o/c),o%=c),a>=c&&(r+=Math.floor(a/c),a%=c),r.toString()+_e(a)+_e(o)}function w0(e,t){return{lo:e>>>0,hi:t>>>0}}function fe(e,t){return{lo:e|0,hi:t|0}}function xe(e,t){return t=~t,e?e=~e+1:t+=1,fe(e,t)}var _e=e=>{let t=String(e);return"0000000".slice(t.length)+t};function Ie(e,t){if(e>>>0<128){t.push(e);return}if(e>=0){for(;e>127;)t.push(e&127|128),e=e>>>7;t.push(e)}else{for(let u=0;u<9;u++)t.push(e&127|128),e=e>>7;t.push(1)}}function Ne(){let e=this.buf[this.pos++];if((e&128)===0)return this.assertBounds(),e;let t=e&127;if(e=this.buf[this.pos++],t|=(e&127)<<7,(e&128)===0)return this.assertBounds(),t;if(e=this.buf[this.pos++],t|=(e&127)<<14,(e&128)===0)return this.assertBounds(),t;if(e=this.buf[this.pos++],t|=(e&127)<<21,(e&128)===0)return this.assertBounds(),t;e=this.buf[this.pos++],t|=(e&15)<<28;for(let u=5;(e&128)!==0&&u<10;u++)e=this.buf[this.pos++];if((e&128)!==0)throw new Error("invalid varint");return this.assertBounds(),t>>>0}var S=k0();function k0(){let e=new DataView(new ArrayBuffer(8));if(typeof BigInt=="function"&&typeof e.getBigInt64=="function"&&typeof e.getBigUint64=="function"&&typeof e.setBigInt64=="function"&&typeof e.setBigUint64=="function"&&(!!globalThis.Deno||!!globalThis.Bun||typeof process!="object"||typeof process.env!="object"||process.env.BUF_BIGINT_DISABLE!=="1")){let u=BigInt("-9223372036854775808"),n=BigInt("9223372036854775807"),s=BigInt("0"),o=BigInt("18446744073709551615");return{zero:BigInt(0),supported:!0,parse(a){let r=typeof a=="bigint"?a:BigInt(a);if(r>n||r<u)throw new Error(`invalid int64: ${a}`);return r},uParse(a){let r=typeof a=="bigint"?a:BigInt(a);if(r>o||r<s)throw new Error(`invalid uint64: ${a}`);return r},enc(a){return e.setBigInt64(0,this.parse(a),!0),{lo:e.getInt32(0,!0),hi:e.getInt32(4,!0)}},uEnc(a){return e.setBigInt64(0,this.uParse(a),!0),{lo:e.getInt32(0,!0),hi:e.getInt32(4,!0)}},dec(a,r){return e.setInt32(0,a,!0),e.setInt32(4,r,!0),e.getBigInt64(0,!0)},uDec(a,r){return e.setInt32(0,a,!0),e.setInt32(4,r,!0),e.getBigUint64(0,!0)}}}return{zero:"0",supported:!1,parse(u){return typeof u!="string"&&(u=u.toString()),Te(u),u},uParse(u){return typeof u!="string"&&(u=u.toString()),Le(u),u},enc(u){return typeof u!="string"&&(u=u.toString()),Te(u),pe(u)},uEnc(u){return typeof u!="string"&&(u=u.toString()),Le(u),pe(u)},dec(u,n){return Me(u,n)},uDec(u,n){return me(u,n)}}}function Te(e){if(!/^-?[0-9]+$/.test(e))throw new Error("invalid int64: "+e)}function Le(e){if(!/^[0-9]+$/.test(e))throw new Error("invalid uint64: "+e)}function K(e,t){switch(e){case m.STRING:return"";case m.BOOL:return!1;case m.DOUBLE:case m.FLOAT:return 0;case m.INT64:case m.UINT64:case m.SFIXED64:case m.FIXED64:case m.SINT64:return t?"0":S.zero;case m.BYTES:return new Uint8Array(0);default:return 0}}function A(e,t){return Object.prototype.hasOwnProperty.call(e,t)&&e[t]!==void 0}function G(e,t,u){t==="__proto__"?Object.defineProperty(e,"__proto__",{value:u,writable:!0,enumerable:!0,configurable:!0}):e[t]=u}function V(e){return e!==null&&typeof e=="object"&&!Array.isArray(e)}function Q(e){let t=e.fields[0];return U0(e.typeName)&&t!==void 0&&t.fieldKind=="scalar"&&t.name=="value"&&t.number==1}var P0=new Set(["google.protobuf.DoubleValue","google.protobuf.FloatValue","google.protobuf.Int64Value","google.protobuf.UInt64Value","google.protobuf.Int32Value","google.protobuf.UInt32Value","google.protobuf.BoolValue","google.protobuf.StringValue","google.protobuf.BytesValue"]);function U0(e){return P0.has(e)}var C0=999,B0=998,Ae=2;function D(e,t){return ce(t,e)?t:Ge(e)(t)}var qe=new WeakMap;function Ge(e){let t=qe.get(e);return t===void 0&&(t=F0(e),qe.set(e,t)),t}var de=0,De=1,Oe=2,we=3;function F0(e){let t=e.typeName,{properties:u,prototype:n}=K0(e);return s=>{let o;n!==void 0?(o=Object.create(n),o.$typeName=t):o={$typeName:t};for(let a=0;a<u.length;a++){let r=u[a],c=r.name,i=s?.[c];switch(r.kind){case de:i!=null?o[c]=r.convert!==void 0?r.convert(i):i:r.constant!==void 0&&(o[c]=r.constant);break;case De:o[c]=r.convert!==void 0&&Array.isArray(i)?i.map(r.convert):i??[];break;case Oe:if(r.convert===void 0||!V(i))o[c]=i??{};else{let p={},l=Object.keys(i);for(let g=0;g<l.length;g++)G(p,l[g],r.convert(i[l[g]]));o[c]=p}break;case we:{let p=i;if(p?.case!=null){let l=r.convert.get(p.case);if(l!==void 0){o[c]={case:p.case,value:l(p.value)};break}}o[c]={case:void 0};break}}}return o}}function K0(e){var t,u;let n=[],s={},o=Y0(e);for(let a of e.members){let r=a.localName;if(a.kind=="oneof"){n.push({name:r,kind:we,constant:void 0,convert:V0(a)});continue}switch(a.fieldKind){case"message":{n.push({name:r,kind:de,constant:void 0,convert:ee(a)});break}case"list":{n.push({name:r,kind:De,constant:void 0,convert:a.listKind=="message"?(t=ee(a))!==null&&t!==void 0?t:(c=>c):a.scalar==m.BYTES?Y:void 0});break}case"map":{n.push({name:r,kind:Oe,constant:void 0,convert:a.mapKind=="message"?(u=ee(a))!==null&&u!==void 0?u:(c=>c):a.scalar==m.BYTES?Y:void 0});break}default:{let c=$0(a);n.push({name:r,kind:de,constant:a.presence==Ae?c:void 0,convert:a.fieldKind=="scalar"&&a.scalar==m.BYTES?Y:void 0}),o&&(s[r]=c);break}}}return{properties:n,prototype:o?s:void 0}}function V0(e){let t=new Map;for(let u of e.fields){let n;u.fieldKind=="message"?n=ee(u):u.fieldKind=="scalar"&&u.scalar==m.BYTES&&(n=Y),t.set(u.localName,n??(s=>s))}return t}function ee(e){if(e.fieldKind=="message"&&!e.oneof&&Q(e.message))return e.message.fields[0].scalar==m.BYTES?Y:void 0;if(e.message.typeName=="google.protobuf.Struct"&&e.parent.typeName!=="google.protobuf.Value")return;let t=e.message,u;return n=>!V(n)||ce(n,t)?n:(u??(u=Ge(t)),u(n))}function Y(e){return Array.isArray(e)?new Uint8Array(e):e}function Y0(e){switch(e.file.edition){case C0:return!1;case B0:return!0;default:return e.fields.some(t=>t.presence!=Ae&&t.fieldKind!="message"&&!t.oneof)}}function $0(e){let t=e.getDefaultValue();return t!==void 0?e.fieldKind=="scalar"&&e.longAsString?t.toString():t:e.fieldKind=="scalar"?K(e.scalar,e.longAsString):e.enum.values[0].number}var le;function H0(e){var t;le=Object.assign(Object.assign({},e),{encodeUtf8Into:(t=e.encodeUtf8Into)!==null&&t!==void 0?t:Pe(e.encodeUtf8.bind(e))})}function ke(){if(!le){let e=globalThis;if(!e.TextEncoder||!e.TextDecoder)throw new Error("encoding API missing: install TextEncoder and TextDecoder on globalThis");let t=new e.TextEncoder,u=new e.TextDecoder("utf-8",{ignoreBOM:!0}),n,s={encodeUtf8(a){return t.encode(a)},decodeUtf8(a,r){return r?(n||(n=new e.TextDecoder("utf-8",{fatal:!0,ignoreBOM:!0})),n.decode(a)):u.decode(a)},checkUtf8(a){try{return encodeURIComponent(a),!0}catch{return!1}}};t.encodeInto&&(s.encodeUtf8Into=t.encodeInto.bind(t));let o=String.prototype.isWellFormed;o&&(s.checkUtf8=a=>o.call(a)),H0(s)}return le}function Pe(e){return(t,u)=>{let n=e(t);return u.set(n),{written:n.byteLength}}}var v;(function(e){e[e.Varint=0]="Varint",e[e.Bit64=1]="Bit64",e[e.LengthDelimited=2]="LengthDelimited",e[e.StartGroup=3]="StartGroup",e[e.EndGroup=4]="EndGroup",e[e.Bit32=5]="Bit32"})(v||(v={}));var j0=new Uint8Array(0),Tn=new DataView(j0.buffer),W0=32;var O=class{constructor(t,u=ke().decodeUtf8){this.decodeUtf8=u,this.varint64Lo=0,this.varint64Hi=0,this.varint64=Ee,this.uint32=Ne,this.buf=t,this.len=t.length,this.pos=0,this.view=new DataView(t.buffer,t.byteOffset,t.byteLength)}tag(){let t=this.pos,u=this.uint32(),n=this.pos-t;if(n>5||n==5&&this.buf[this.pos-1]>15)throw new Error("illegal tag: varint overflows uint32");let s=u>>>3,o=u&7;if(s<=0||o>5)throw new Error("illegal tag: field no "+s+" wire type "+o);return[s,o]}skip(t,u,n=100){let s=this.pos;switch(t){case v.Varint:for(;this.buf[this.pos++]&128;);break;case v.Bit64:this.pos+=4;case v.Bit32:this.pos+=4;break;case v.LengthDelimited:let o=this.uint32();this.pos+=o;break;case v.StartGroup:if(n<=0)throw new Error("maximum recursion depth reached");for(;;){let[a,r]=this.tag();if(r===v.EndGroup){if(u!==void 0&&a!==u)throw new Error("invalid end group tag");break}this.skip(r,a,n-1)}break;default:throw new Error("cant skip wire type "+t)}return this.assertBounds(),this.buf.subarray(s,this.pos)}assertBounds(){if(this.pos>this.len)throw new RangeError("premature EOF")}int32(){return this.uint32()|0}sint32(){let t=this.uint32();return t>>>1^-(t&1)}int64(){return this.varint64(),S.dec(this.varint64Lo,this.varint64Hi)}uint64(){return this.varint64(),S.uDec(this.varint64Lo,this.varint64Hi)}sint64(){this.varint64();let t=this.varint64Lo,u=this.varint64Hi,n=-(t&1);return t=(t>>>1|(u&1)<<31)^n,u=u>>>1^n,S.dec(t,u)}bool(){let t=this.buf[this.pos];return t<128?(this.pos++,t!==0):(this.varint64(),this.varint64Lo!==0||this.varint64Hi!==0)}fixed32(){return this.view.getUint32((this.pos+=4)-4,!0)}sfixed32(){return this.view.getInt32((this.pos+=4)-4,!0)}fixed64(){return S.uDec(this.sfixed32(),this.sfixed32())}sfixed64(){return S.dec(this.sfixed32(),this.sfixed32())}float(){return this.view.getFloat32((this.pos+=4)-4,!0)}double(){return this.view.getFloat64((this.pos+=8)-8,!0)}bytes(){let t=this.uint32(),u=this.pos;return this.pos+=t,this.assertBounds(),this.buf.subarray(u,u+t)}string(t){let u=this.uint32(),n=this.pos;this.pos+=u,this.assertBounds();let s=this.buf;if(u<=W0){let o=new Array(u);for(let a=0;a<u;a++){let r=s[n+a];if(r>127)return this.decodeUtf8(s.subarray(n,this.pos),t);o[a]=r}return String.fromCharCode.apply(String,o)}return this.decodeUtf8(s.subarray(n,this.pos),t)}};var X0=0;function te(e){if(z0(e))return{toMessage:u=>Ue(u),toLocal:u=>Ce(u)};if(e.fieldKind=="message"&&!e.oneof&&Q(e.message)){let u=e.message,n=u.fields[0].localName;return{toMessage:s=>{let o=D(u);return s!==void 0&&(o[n]=s),o},toLocal:s=>s[n]}}let t=e.message;return{toMessage:u=>u===void 0?D(t):u,toLocal:u=>u}}function z0(e){return e.message.typeName=="google.protobuf.Struct"&&e.parent.typeName!="google.protobuf.Value"}function Ue(e){let t={$typeName:"google.protobuf.Struct",fields:{}};if(V(e))for(let u of Object.keys(e))G(t.fields,u,Fe(e[u]));return t}function Ce(e){let t={};for(let u of Object.keys(e.fields))G(t,u,Be(e.fields[u]));return t}function Be(e){switch(e.kind.case){case"structValue":return Ce(e.kind.value);case"listValue":return e.kind.value.values.map(Be);case"nullValue":case void 0:return null;default:return e.kind.value}}function Fe(e){let t={$typeName:"google.protobuf.Value",kind:{case:void 0}};switch(typeof e){case"number":t.kind={case:"numberValue",value:e};break;case"string":t.kind={case:"stringValue",value:e};break;case"boolean":t.kind={case:"boolValue",value:e};break;case"object":if(e===null)t.kind={case:"nullValue",value:X0};else if(Array.isArray(e)){let u={$typeName:"google.protobuf.ListValue",values:[]};if(Array.isArray(e))for(let n of e)u.values.push(Fe(n));t.kind={case:"listValue",value:u}}else t.kind={case:"structValue",value:Ue(e)};break}return t}var Ke=Uint8Array.prototype.setFromBase64;function Ye(e){let t=e.length,u=t-(t+3>>2);(t&3)==0&&e[t-1]=="="&&(u-=e[t-2]=="="?2:1);let n=new Uint8Array(u),s=-1;if(Ke)try{let o=Ke.call(n,e);o.read==t&&(s=o.written)}catch{}return s<0&&(s=J0(n,e)),s==u?n:n.subarray(0,s)}function J0(e,t){let u=Q0(),n=0,s=0,o,a=0;for(let r=0;r<t.length;r++){if(o=u[t.charCodeAt(r)],o===void 0)switch(t[r]){case"=":s=0;case`
+`:case"\r":case"	":case" ":continue;default:throw Error("invalid base64 string")}switch(s){case 0:a=o,s=1;break;case 1:e[n++]=a<<2|(o&48)>>4,a=o,s=2;break;case 2:e[n++]=(a&15)<<4|(o&60)>>2,a=o,s=3;break;case 3:e[n++]=(a&3)<<6|o,s=0;break}}if(s==1)throw Error("invalid base64 string");return n}var wn=Uint8Array.prototype.toBase64;var ne,Ve,k;function Z0(e){return ne||(ne="ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/".split(""),Ve=ne.slice(0,-2).concat("-","_")),e=="url"?Ve:ne}function Q0(){if(!k){k=[];let e=Z0("std");for(let t=0;t<e.length;t++)k[e[t].charCodeAt(0)]=t;k[45]=e.indexOf("+"),k[95]=e.indexOf("/")}return k}function P(e){let t=!1,u=[];for(let n=0;n<e.length;n++){let s=e.charAt(n);switch(s){case"_":t=!0;break;case"0":case"1":case"2":case"3":case"4":case"5":case"6":case"7":case"8":case"9":u.push(s),t=!1;break;default:t&&(t=!1,s=s.toUpperCase()),u.push(s);break}}return u.join("")}var et=new Set(["constructor","toString","toJSON","valueOf"]);function U(e){return et.has(e)?e+"$":e}function $(e){for(let t of e.field)A(t,"jsonName")||(t.jsonName=P(t.name));e.nestedType.forEach($)}function $e(e,t){let u=e.values.find(n=>n.name===t);if(!u)throw new Error(`cannot parse ${e} default value: ${t}`);return u.number}function He(e,t){switch(e){case m.STRING:return t;case m.BYTES:{let u=tt(t);if(u===!1)throw new Error(`cannot parse ${m[e]} default value: ${t}`);return u}case m.INT64:case m.SFIXED64:case m.SINT64:return S.parse(t);case m.UINT64:case m.FIXED64:return S.uParse(t);case m.DOUBLE:case m.FLOAT:switch(t){case"inf":return Number.POSITIVE_INFINITY;case"-inf":return Number.NEGATIVE_INFINITY;case"nan":return Number.NaN;default:return parseFloat(t)}case m.BOOL:return t==="true";case m.INT32:case m.UINT32:case m.SINT32:case m.FIXED32:case m.SFIXED32:return parseInt(t,10)}}function tt(e){let t=[],u={tail:e,c:"",next(){return this.tail.length==0?!1:(this.c=this.tail[0],this.tail=this.tail.substring(1),!0)},take(n){if(this.tail.length>=n){let s=this.tail.substring(0,n);return this.tail=this.tail.substring(n),s}return!1}};for(;u.next();)switch(u.c){case"\\":if(u.next())switch(u.c){case"\\":t.push(u.c.charCodeAt(0));break;case"b":t.push(8);break;case"f":t.push(12);break;case"n":t.push(10);break;case"r":t.push(13);break;case"t":t.push(9);break;case"v":t.push(11);break;case"0":case"1":case"2":case"3":case"4":case"5":case"6":case"7":{let n=u.c,s=u.take(2);if(s===!1)return!1;let o=parseInt(n+s,8);if(Number.isNaN(o))return!1;t.push(o);break}case"x":{let n=u.c,s=u.take(2);if(s===!1)return!1;let o=parseInt(n+s,16);if(Number.isNaN(o))return!1;t.push(o);break}case"u":{let n=u.c,s=u.take(4);if(s===!1)return!1;let o=parseInt(n+s,16);if(Number.isNaN(o))return!1;let a=new Uint8Array(4);new DataView(a.buffer).setInt32(0,o,!0),t.push(a[0],a[1],a[2],a[3]);break}case"U":{let n=u.c,s=u.take(8);if(s===!1)return!1;let o=S.uEnc(n+s),a=new Uint8Array(8),r=new DataView(a.buffer);r.setInt32(0,o.lo,!0),r.setInt32(4,o.hi,!0),t.push(a[0],a[1],a[2],a[3],a[4],a[5],a[6],a[7]);break}}break;default:t.push(u.c.charCodeAt(0))}return new Uint8Array(t)}function*ue(e){switch(e.kind){case"file":for(let t of e.messages)yield t,yield*ue(t);yield*e.enums,yield*e.services,yield*e.extensions;break;case"message":for(let t of e.nestedMessages)yield t,yield*ue(t);yield*e.nestedEnums,yield*e.nestedExtensions;break}}function se(e,t){return nt([e,t])}function nt(e,t){let u=ut();if(!e.length)return u;if("$typeName"in e[0]&&e[0].$typeName=="google.protobuf.FileDescriptorSet"){for(let n of e[0].file)t?.(n),ze(n,u);return u}if("$typeName"in e[0]){let a=function(r){let c=[];for(let i of r.dependency){if(u.getFile(i)!=null||o.has(i))continue;let p=s(i);if(!p)throw new Error(`Unable to resolve ${i}, imported by ${r.name}`);"kind"in p?u.addFile(p,!1,!0):(o.add(p.name),c.push(p))}return c.concat(...c.map(a))},n=e[0],s=e[1],o=new Set;for(let r of[n,...a(n)].reverse())t?.(r),ze(r,u)}else for(let n of e)for(let s of n.files)u.addFile(s);return u}function ut(){let e=new Map,t=new Map,u=new Map;return{kind:"registry",types:e,extendees:t,[Symbol.iterator](){return e.values()},get files(){return u.values()},addFile(n,s,o){if(u.set(n.proto.name,n),!s)for(let a of ue(n))this.add(a);if(o)for(let a of n.dependencies)this.addFile(a,s,o)},add(n){if(n.kind=="extension"){let s=t.get(n.extendee.typeName);s||t.set(n.extendee.typeName,s=new Map),s.set(n.number,n)}e.set(n.typeName,n)},get(n){return e.get(n)},getFile(n){return u.get(n)},getMessage(n){let s=e.get(n);return s?.kind=="message"?s:void 0},getEnum(n){let s=e.get(n);return s?.kind=="enum"?s:void 0},getExtension(n){let s=e.get(n);return s?.kind=="extension"?s:void 0},getExtensionFor(n,s){var o;return(o=t.get(n.typeName))===null||o===void 0?void 0:o.get(s)},getService(n){let s=e.get(n);return s?.kind=="service"?s:void 0}}}var st=998,ot=999,at=9999,rt=9,j=10,H=11,it=12,je=14,ve=3,ct=2,We=1,pt=0,ge=1,Xe=2,mt=3,ft=1,dt=2,lt=1,gt=2;var Rt=1002,Ze={998:{fieldPresence:1,enumType:2,repeatedFieldEncoding:2,utf8Validation:3,messageEncoding:1,jsonFormat:2,enforceNamingStyle:2,defaultSymbolVisibility:1,enforceProtoLimits:1},999:{fieldPresence:2,enumType:1,repeatedFieldEncoding:1,utf8Validation:2,messageEncoding:1,jsonFormat:1,enforceNamingStyle:2,defaultSymbolVisibility:1,enforceProtoLimits:1},1e3:{fieldPresence:1,enumType:1,repeatedFieldEncoding:1,utf8Validation:2,messageEncoding:1,jsonFormat:1,enforceNamingStyle:2,defaultSymbolVisibility:1,enforceProtoLimits:1},1001:{fieldPresence:1,enumType:1,repeatedFieldEncoding:1,utf8Validation:2,messageEncoding:1,jsonFormat:1,enforceNamingStyle:1,defaultSymbolVisibility:2,enforceProtoLimits:1},1002:{fieldPresence:1,enumType:1,repeatedFieldEncoding:1,utf8Validation:2,messageEncoding:1,jsonFormat:1,enforceNamingStyle:3,defaultSymbolVisibility:4,enforceProtoLimits:2}};function ze(e,t){var u,n;let s={kind:"file",proto:e,deprecated:(n=(u=e.options)===null||u===void 0?void 0:u.deprecated)!==null&&n!==void 0?n:!1,edition:yt(e),name:e.name.replace(/\.proto$/,""),dependencies:St(e,t),enums:[],messages:[],extensions:[],services:[],toString(){return`file ${e.name}`}},o=new Map,a={get(r){return o.get(r)},add(r){var c;E(((c=r.proto.options)===null||c===void 0?void 0:c.mapEntry)===!0),o.set(r.typeName,r)}};for(let r of e.enumType)Qe(r,s,void 0,t);for(let r of e.messageType)e0(r,s,void 0,t,a);for(let r of e.service)ht(r,s,t);Re(s,t);for(let r of o.values())he(r,t,a);for(let r of s.messages)he(r,t,a),Re(r,t);t.addFile(s,!0)}function Re(e,t){switch(e.kind){case"file":for(let u of e.proto.extension){let n=be(u,e,t);e.extensions.push(n),t.add(n)}break;case"message":for(let u of e.proto.extension){let n=be(u,e,t);e.nestedExtensions.push(n),t.add(n)}for(let u of e.nestedMessages)Re(u,t);break}}function he(e,t,u){let n=e.proto.oneofDecl.map(o=>vt(o,e)),s=new Set;for(let o of e.proto.field){let a=xt(o,n),r=be(o,e,t,a,u);e.fields.push(r),e.field[r.localName]=r,a===void 0?e.members.push(r):(a.fields.push(r),s.has(a)||(s.add(a),e.members.push(a)))}for(let o of n.filter(a=>s.has(a)))e.oneofs.push(o);for(let o of e.nestedMessages)he(o,t,u)}function Qe(e,t,u,n){var s,o,a,r,c,i,p,l,g;let f=_t(e.name,e.value),d={kind:"enum",proto:e,deprecated:(o=(s=e.options)===null||s===void 0?void 0:s.deprecated)!==null&&o!==void 0?o:!1,file:t,parent:u,open:!0,name:e.name,typeName:oe(e,u,t),value:{},values:[],sharedPrefix:f,toString(){return`enum ${this.typeName}`}};d.open=Lt(d),n.add(d);for(let R of e.value){let h=R.name,I={kind:"enum_value",proto:R,deprecated:(r=(a=R.options)===null||a===void 0?void 0:a.deprecated)!==null&&r!==void 0?r:!1,parent:d,name:h,localName:U(f==null?h:h.substring(f.length)),number:R.number,jsonName:(c=Et(R))!==null&&c!==void 0?c:h,toString(){return`enum value ${d.typeName}.${h}`}};d.values.push(I),(i=(l=d.value)[g=R.number])!==null&&i!==void 0||(l[g]=I)}((p=u?.nestedEnums)!==null&&p!==void 0?p:t.enums).push(d)}function e0(e,t,u,n,s){var o,a,r,c;let i={kind:"message",proto:e,deprecated:(a=(o=e.options)===null||o===void 0?void 0:o.deprecated)!==null&&a!==void 0?a:!1,file:t,parent:u,name:e.name,typeName:oe(e,u,t),fields:[],field:{},oneofs:[],members:[],nestedEnums:[],nestedMessages:[],nestedExtensions:[],toString(){return`message ${this.typeName}`}};((r=e.options)===null||r===void 0?void 0:r.mapEntry)===!0?s.add(i):(((c=u?.nestedMessages)!==null&&c!==void 0?c:t.messages).push(i),n.add(i));for(let p of e.enumType)Qe(p,t,i,n);for(let p of e.nestedType)e0(p,t,i,n,s)}function ht(e,t,u){var n,s;let o={kind:"service",proto:e,deprecated:(s=(n=e.options)===null||n===void 0?void 0:n.deprecated)!==null&&s!==void 0?s:!1,file:t,name:e.name,typeName:oe(e,void 0,t),methods:[],method:{},toString(){return`service ${this.typeName}`}};t.services.push(o),u.add(o);for(let a of e.method){let r=bt(a,o,u);o.methods.push(r),o.method[r.localName]=r}}function bt(e,t,u){var n,s,o,a;let r;e.clientStreaming&&e.serverStreaming?r="bidi_streaming":e.clientStreaming?r="client_streaming":e.serverStreaming?r="server_streaming":r="unary";let c=u.getMessage(N(e.inputType)),i=u.getMessage(N(e.outputType));E(c,`invalid MethodDescriptorProto: input_type ${e.inputType} not found`),E(i,`invalid MethodDescriptorProto: output_type ${e.inputType} not found`);let p=e.name;return{kind:"rpc",proto:e,deprecated:(s=(n=e.options)===null||n===void 0?void 0:n.deprecated)!==null&&s!==void 0?s:!1,parent:t,name:p,localName:U(p.length?U(p[0].toLowerCase()+p.substring(1)):p),methodKind:r,input:c,output:i,idempotency:(a=(o=e.options)===null||o===void 0?void 0:o.idempotencyLevel)!==null&&a!==void 0?a:pt,toString(){return`rpc ${t.typeName}.${p}`}}}function vt(e,t){return{kind:"oneof",proto:e,deprecated:!1,parent:t,fields:[],name:e.name,localName:U(P(e.name)),toString(){return`oneof ${t.typeName}.${this.name}`}}}function be(e,t,u,n,s){var o,a,r;let c=s===void 0,i={kind:"field",proto:e,deprecated:(a=(o=e.options)===null||o===void 0?void 0:o.deprecated)!==null&&a!==void 0?a:!1,name:e.name,number:e.number,scalar:void 0,message:void 0,enum:void 0,presence:It(e,n,c,t),utf8Validation:qt(e,t),listKind:void 0,mapKind:void 0,mapKey:void 0,delimitedEncoding:void 0,packed:void 0,longAsString:!1,getDefaultValue:void 0},p;if(c){let d=t.kind=="file"?t:t.file,R=t.kind=="file"?void 0:t,h=oe(e,R,d);i.kind="extension",i.file=d,i.parent=R,i.oneof=void 0,i.typeName=h,i.jsonName=`[${h}]`,p=()=>`extension ${h}`;let I=u.getMessage(N(e.extendee));E(I,`invalid FieldDescriptorProto: extendee ${e.extendee} not found`),i.extendee=I}else{let d=t;E(d.kind=="message"),i.parent=d,i.oneof=n,i.localName=n?P(e.name):U(P(e.name)),i.jsonName=e.jsonName,p=()=>`field ${d.typeName}.${e.name}`}Object.defineProperty(i,"toString",{value:p,writable:!0,enumerable:!0,configurable:!0});let l=e.label,g=e.type,f=(r=e.options)===null||r===void 0?void 0:r.jstype;if(l===ve){let d=g==H?s?.get(N(e.typeName)):void 0;if(d){i.fieldKind="map";let{key:R,value:h}=Tt(d);return i.mapKey=R.scalar,i.mapKind=h.fieldKind,i.message=h.message,i.delimitedEncoding=!1,i.enum=h.enum,i.scalar=h.scalar,i}switch(i.fieldKind="list",g){case H:case j:i.listKind="message",i.message=u.getMessage(N(e.typeName)),E(i.message),i.delimitedEncoding=Je(e,t);break;case je:i.listKind="enum",i.enum=u.getEnum(N(e.typeName)),E(i.enum);break;default:i.listKind="scalar",i.scalar=g,i.longAsString=f==We;break}return i.packed=Nt(e,t),i}switch(g){case H:case j:i.fieldKind="message",i.message=u.getMessage(N(e.typeName)),E(i.message,`invalid FieldDescriptorProto: type_name ${e.typeName} not found`),i.delimitedEncoding=Je(e,t),i.getDefaultValue=()=>{};break;case je:{let d=u.getEnum(N(e.typeName));E(d!==void 0,`invalid FieldDescriptorProto: type_name ${e.typeName} not found`),i.fieldKind="enum",i.enum=u.getEnum(N(e.typeName)),i.getDefaultValue=()=>A(e,"defaultValue")?$e(d,e.defaultValue):void 0;break}default:{i.fieldKind="scalar",i.scalar=g,i.longAsString=f==We,i.getDefaultValue=()=>A(e,"defaultValue")?He(g,e.defaultValue):void 0;break}}return i}function yt(e){switch(e.syntax){case"":case"proto2":return st;case"proto3":return ot;case"editions":if(e.edition===at)return Rt;if(e.edition in Ze)return e.edition;throw new Error(`${e.name}: unsupported edition`);default:throw new Error(`${e.name}: unsupported syntax "${e.syntax}"`)}}function St(e,t){return e.dependency.map(u=>{let n=t.getFile(u);if(!n)throw new Error(`Cannot find ${u}, imported by ${e.name}`);return n})}function _t(e,t){let u=Mt(e)+"_";for(let n of t){if(!n.name.toLowerCase().startsWith(u))return;let s=n.name.substring(u.length);if(s.length==0||/^\d/.test(s))return}return u}function Et(e){var t,u;let o;for(let a of(u=(t=e.options)===null||t===void 0?void 0:t.$unknown)!==null&&u!==void 0?u:[]){if(a.no!==998||a.wireType!==v.LengthDelimited)continue;let r=new O(new O(a.data).bytes());for(;r.pos<r.len;){let[c,i]=r.tag();c===1&&i===v.LengthDelimited?o=r.string():r.skip(i,c)}}return o}function Mt(e){return(e.substring(0,1)+e.substring(1).replace(/[A-Z]/g,t=>"_"+t)).toLowerCase()}function oe(e,t,u){let n;return t?n=`${t.typeName}.${e.name}`:u.proto.package.length>0?n=`${u.proto.package}.${e.name}`:n=`${e.name}`,n}function N(e){return e.startsWith(".")?e.substring(1):e}function xt(e,t){if(!A(e,"oneofIndex")||e.proto3Optional)return;let u=t[e.oneofIndex];return E(u,`invalid FieldDescriptorProto: oneof #${e.oneofIndex} for field #${e.number} not found`),u}function It(e,t,u,n){if(e.label==ct)return mt;if(e.label==ve)return Xe;if(t||e.proto3Optional||u)return ge;let s=w("fieldPresence",{proto:e,parent:n});return s==Xe&&(e.type==H||e.type==j)?ge:s}function Nt(e,t){if(e.label!=ve)return!1;switch(e.type){case rt:case it:case j:case H:return!1}let u=e.options;return u&&A(u,"packed")?u.packed:ft==w("repeatedFieldEncoding",{proto:e,parent:t})}function Tt(e){let t=e.fields.find(n=>n.number===1),u=e.fields.find(n=>n.number===2);return E(t&&t.fieldKind=="scalar"&&t.scalar!=m.BYTES&&t.scalar!=m.FLOAT&&t.scalar!=m.DOUBLE&&u&&u.fieldKind!="list"&&u.fieldKind!="map"),{key:t,value:u}}function Lt(e){var t;return lt==w("enumType",{proto:e.proto,parent:(t=e.parent)!==null&&t!==void 0?t:e.file})}function Je(e,t){return e.type==j?!0:dt==w("messageEncoding",{proto:e,parent:t})}function qt(e,t){return gt==w("utf8Validation",{proto:e,parent:t})}function w(e,t){var u,n;let s=(u=t.proto.options)===null||u===void 0?void 0:u.features;if(s){let o=s[e];if(o!=0)return o}if("kind"in t){if(t.kind=="message")return w(e,(n=t.parent)!==null&&n!==void 0?n:t.file);let o=Ze[t.edition];if(!o)throw new Error(`feature default for edition ${t.edition} not found`);return o[e]}return w(e,t.parent)}function E(e,t){if(!e)throw new Error(t)}function t0(e){let t=At(e);return t.messageType.forEach($),se(t,()=>{}).getFile(t.name)}function At(e){return Object.assign(Object.create({syntax:"",edition:0}),Object.assign(Object.assign({$typeName:"google.protobuf.FileDescriptorProto",dependency:[],publicDependency:[],weakDependency:[],optionDependency:[],service:[],extension:[]},e),{messageType:e.messageType.map(n0),enumType:e.enumType.map(u0)}))}function n0(e){var t,u,n,s,o,a,r,c;return Object.assign(Object.create({visibility:0}),{$typeName:"google.protobuf.DescriptorProto",name:e.name,field:(u=(t=e.field)===null||t===void 0?void 0:t.map(Gt))!==null&&u!==void 0?u:[],extension:[],nestedType:(s=(n=e.nestedType)===null||n===void 0?void 0:n.map(n0))!==null&&s!==void 0?s:[],enumType:(a=(o=e.enumType)===null||o===void 0?void 0:o.map(u0))!==null&&a!==void 0?a:[],extensionRange:(c=(r=e.extensionRange)===null||r===void 0?void 0:r.map(p=>Object.assign({$typeName:"google.protobuf.DescriptorProto.ExtensionRange"},p)))!==null&&c!==void 0?c:[],oneofDecl:[],reservedRange:[],reservedName:[]})}function Gt(e){return Object.assign(Object.create({label:1,typeName:"",extendee:"",defaultValue:"",oneofIndex:0,jsonName:"",proto3Optional:!1}),Object.assign(Object.assign({$typeName:"google.protobuf.FieldDescriptorProto"},e),{options:e.options?Dt(e.options):void 0}))}function Dt(e){var t,u,n;return Object.assign(Object.create({ctype:0,packed:!1,jstype:0,lazy:!1,unverifiedLazy:!1,deprecated:!1,weak:!1,debugRedact:!1,retention:0}),Object.assign(Object.assign({$typeName:"google.protobuf.FieldOptions"},e),{targets:(t=e.targets)!==null&&t!==void 0?t:[],editionDefaults:(n=(u=e.editionDefaults)===null||u===void 0?void 0:u.map(o=>Object.assign({$typeName:"google.protobuf.FieldOptions.EditionDefault"},o)))!==null&&n!==void 0?n:[],uninterpretedOption:[]}))}function u0(e){return Object.assign(Object.create({visibility:0}),{$typeName:"google.protobuf.EnumDescriptorProto",name:e.name,reservedName:[],reservedRange:[],value:e.value.map(u=>Object.assign({$typeName:"google.protobuf.EnumValueDescriptorProto"},u))})}function M(e,t,...u){return u.reduce((n,s)=>n.nestedMessages[s],e.messages[t])}var Ot=t0({name:"google/protobuf/descriptor.proto",package:"google.protobuf",messageType:[{name:"FileDescriptorSet",field:[{name:"file",number:1,type:11,label:3,typeName:".google.protobuf.FileDescriptorProto"}],extensionRange:[{start:536e6,end:536000001}]},{name:"FileDescriptorProto",field:[{name:"name",number:1,type:9,label:1},{name:"package",number:2,type:9,label:1},{name:"dependency",number:3,type:9,label:3},{name:"public_dependency",number:10,type:5,label:3},{name:"weak_dependency",number:11,type:5,label:3},{name:"option_dependency",number:15,type:9,label:3},{name:"message_type",number:4,type:11,label:3,typeName:".google.protobuf.DescriptorProto"},{name:"enum_type",number:5,type:11,label:3,typeName:".google.protobuf.EnumDescriptorProto"},{name:"service",number:6,type:11,label:3,typeName:".google.protobuf.ServiceDescriptorProto"},{name:"extension",number:7,type:11,label:3,typeName:".google.protobuf.FieldDescriptorProto"},{name:"options",number:8,type:11,label:1,typeName:".google.protobuf.FileOptions"},{name:"source_code_info",number:9,type:11,label:1,typeName:".google.protobuf.SourceCodeInfo"},{name:"syntax",number:12,type:9,label:1},{name:"edition",number:14,type:14,label:1,typeName:".google.protobuf.Edition"}]},{name:"DescriptorProto",field:[{name:"name",number:1,type:9,label:1},{name:"field",number:2,type:11,label:3,typeName:".google.protobuf.FieldDescriptorProto"},{name:"extension",number:6,type:11,label:3,typeName:".google.protobuf.FieldDescriptorProto"},{name:"nested_type",number:3,type:11,label:3,typeName:".google.protobuf.DescriptorProto"},{name:"enum_type",number:4,type:11,label:3,typeName:".google.protobuf.EnumDescriptorProto"},{name:"extension_range",number:5,type:11,label:3,typeName:".google.protobuf.DescriptorProto.ExtensionRange"},{name:"oneof_decl",number:8,type:11,label:3,typeName:".google.protobuf.OneofDescriptorProto"},{name:"options",number:7,type:11,label:1,typeName:".google.protobuf.MessageOptions"},{name:"reserved_range",number:9,type:11,label:3,typeName:".google.protobuf.DescriptorProto.ReservedRange"},{name:"reserved_name",number:10,type:9,label:3},{name:"visibility",number:11,type:14,label:1,typeName:".google.protobuf.SymbolVisibility"}],nestedType:[{name:"ExtensionRange",field:[{name:"start",number:1,type:5,label:1},{name:"end",number:2,type:5,label:1},{name:"options",number:3,type:11,label:1,typeName:".google.protobuf.ExtensionRangeOptions"}]},{name:"ReservedRange",field:[{name:"start",number:1,type:5,label:1},{name:"end",number:2,type:5,label:1}]}]},{name:"ExtensionRangeOptions",field:[{name:"uninterpreted_option",number:999,type:11,label:3,typeName:".google.protobuf.UninterpretedOption"},{name:"declaration",number:2,type:11,label:3,typeName:".google.protobuf.ExtensionRangeOptions.Declaration",options:{retention:2}},{name:"features",number:50,type:11,label:1,typeName:".google.protobuf.FeatureSet"},{name:"verification",number:3,type:14,label:1,typeName:".google.protobuf.ExtensionRangeOptions.VerificationState",defaultValue:"UNVERIFIED",options:{retention:2}}],nestedType:[{name:"Declaration",field:[{name:"number",number:1,type:5,label:1},{name:"full_name",number:2,type:9,label:1},{name:"type",number:3,type:9,label:1},{name:"reserved",number:5,type:8,label:1},{name:"repeated",number:6,type:8,label:1}]}],enumType:[{name:"VerificationState",value:[{name:"DECLARATION",number:0},{name:"UNVERIFIED",number:1}]}],extensionRange:[{start:990,end:999},{start:1e3,end:536870912}]},{name:"FieldDescriptorProto",field:[{name:"name",number:1,type:9,label:1},{name:"number",number:3,type:5,label:1},{name:"label",number:4,type:14,label:1,typeName:".google.protobuf.FieldDescriptorProto.Label"},{name:"type",number:5,type:14,label:1,typeName:".google.protobuf.FieldDescriptorProto.Type"},{name:"type_name",number:6,type:9,label:1},{name:"extendee",number:2,type:9,label:1},{name:"default_value",number:7,type:9,label:1},{name:"oneof_index",number:9,type:5,label:1},{name:"json_name",number:10,type:9,label:1},{name:"options",number:8,type:11,label:1,typeName:".google.protobuf.FieldOptions"},{name:"proto3_optional",number:17,type:8,label:1}],enumType:[{name:"Type",value:[{name:"TYPE_DOUBLE",number:1},{name:"TYPE_FLOAT",number:2},{name:"TYPE_INT64",number:3},{name:"TYPE_UINT64",number:4},{name:"TYPE_INT32",number:5},{name:"TYPE_FIXED64",number:6},{name:"TYPE_FIXED32",number:7},{name:"TYPE_BOOL",number:8},{name:"TYPE_STRING",number:9},{name:"TYPE_GROUP",number:10},{name:"TYPE_MESSAGE",number:11},{name:"TYPE_BYTES",number:12},{name:"TYPE_UINT32",number:13},{name:"TYPE_ENUM",number:14},{name:"TYPE_SFIXED32",number:15},{name:"TYPE_SFIXED64",number:16},{name:"TYPE_SINT32",number:17},{name:"TYPE_SINT64",number:18}]},{name:"Label",value:[{name:"LABEL_OPTIONAL",number:1},{name:"LABEL_REPEATED",number:3},{name:"LABEL_REQUIRED",number:2}]}]},{name:"OneofDescriptorProto",field:[{name:"name",number:1,type:9,label:1},{name:"options",number:2,type:11,label:1,typeName:".google.protobuf.OneofOptions"}]},{name:"EnumDescriptorProto",field:[{name:"name",number:1,type:9,label:1},{name:"value",number:2,type:11,label:3,typeName:".google.protobuf.EnumValueDescriptorProto"},{name:"options",number:3,type:11,label:1,typeName:".google.protobuf.EnumOptions"},{name:"reserved_range",number:4,type:11,label:3,typeName:".google.protobuf.EnumDescriptorProto.EnumReservedRange"},{name:"reserved_name",number:5,type:9,label:3},{name:"visibility",number:6,type:14,label:1,typeName:".google.protobuf.SymbolVisibility"}],nestedType:[{name:"EnumReservedRange",field:[{name:"start",number:1,type:5,label:1},{name:"end",number:2,type:5,label:1}]}]},{name:"EnumValueDescriptorProto",field:[{name:"name",number:1,type:9,label:1},{name:"number",number:2,type:5,label:1},{name:"options",number:3,type:11,label:1,typeName:".google.protobuf.EnumValueOptions"}]},{name:"ServiceDescriptorProto",field:[{name:"name",number:1,type:9,label:1},{name:"method",number:2,type:11,label:3,typeName:".google.protobuf.MethodDescriptorProto"},{name:"options",number:3,type:11,label:1,typeName:".google.protobuf.ServiceOptions"}]},{name:"MethodDescriptorProto",field:[{name:"name",number:1,type:9,label:1},{name:"input_type",number:2,type:9,label:1},{name:"output_type",number:3,type:9,label:1},{name:"options",number:4,type:11,label:1,typeName:".google.protobuf.MethodOptions"},{name:"client_streaming",number:5,type:8,label:1,defaultValue:"false"},{name:"server_streaming",number:6,type:8,label:1,defaultValue:"false"}]},{name:"FileOptions",field:[{name:"java_package",number:1,type:9,label:1},{name:"java_outer_classname",number:8,type:9,label:1},{name:"java_multiple_files",number:10,type:8,label:1,defaultValue:"false",options:{}},{name:"java_generate_equals_and_hash",number:20,type:8,label:1,options:{deprecated:!0}},{name:"java_string_check_utf8",number:27,type:8,label:1,defaultValue:"false"},{name:"optimize_for",number:9,type:14,label:1,typeName:".google.protobuf.FileOptions.OptimizeMode",defaultValue:"SPEED"},{name:"go_package",number:11,type:9,label:1},{name:"cc_generic_services",number:16,type:8,label:1,defaultValue:"false"},{name:"java_generic_services",number:17,type:8,label:1,defaultValue:"false"},{name:"py_generic_services",number:18,type:8,label:1,defaultValue:"false"},{name:"deprecated",number:23,type:8,label:1,defaultValue:"false"},{name:"cc_enable_arenas",number:31,type:8,label:1,defaultValue:"true",options:{}},{name:"objc_class_prefix",number:36,type:9,label:1},{name:"csharp_namespace",number:37,type:9,label:1},{name:"swift_prefix",number:39,type:9,label:1},{name:"php_class_prefix",number:40,type:9,label:1},{name:"php_namespace",number:41,type:9,label:1},{name:"php_metadata_namespace",number:44,type:9,label:1},{name:"ruby_package",number:45,type:9,label:1},{name:"features",number:50,type:11,label:1,typeName:".google.protobuf.FeatureSet"},{name:"uninterpreted_option",number:999,type:11,label:3,typeName:".google.protobuf.UninterpretedOption"}],enumType:[{name:"OptimizeMode",value:[{name:"SPEED",number:1},{name:"CODE_SIZE",number:2},{name:"LITE_RUNTIME",number:3}]}],extensionRange:[{start:990,end:999},{start:1e3,end:536870912}]},{name:"MessageOptions",field:[{name:"message_set_wire_format",number:1,type:8,label:1,defaultValue:"false"},{name:"no_standard_descriptor_accessor",number:2,type:8,label:1,defaultValue:"false"},{name:"deprecated",number:3,type:8,label:1,defaultValue:"false"},{name:"map_entry",number:7,type:8,label:1},{name:"deprecated_legacy_json_field_conflicts",number:11,type:8,label:1,options:{deprecated:!0}},{name:"features",number:12,type:11,label:1,typeName:".google.protobuf.FeatureSet"},{name:"uninterpreted_option",number:999,type:11,label:3,typeName:".google.protobuf.UninterpretedOption"}],extensionRange:[{start:990,end:999},{start:1e3,end:536870912}]},{name:"FieldOptions",field:[{name:"ctype",number:1,type:14,label:1,typeName:".google.protobuf.FieldOptions.CType",defaultValue:"STRING"},{name:"packed",number:2,type:8,label:1},{name:"jstype",number:6,type:14,label:1,typeName:".google.protobuf.FieldOptions.JSType",defaultValue:"JS_NORMAL"},{name:"lazy",number:5,type:8,label:1,defaultValue:"false"},{name:"unverified_lazy",number:15,type:8,label:1,defaultValue:"false"},{name:"deprecated",number:3,type:8,label:1,defaultValue:"false"},{name:"weak",number:10,type:8,label:1,defaultValue:"false",options:{deprecated:!0}},{name:"debug_redact",number:16,type:8,label:1,defaultValue:"false"},{name:"retention",number:17,type:14,label:1,typeName:".google.protobuf.FieldOptions.OptionRetention"},{name:"targets",number:19,type:14,label:3,typeName:".google.protobuf.FieldOptions.OptionTargetType"},{name:"edition_defaults",number:20,type:11,label:3,typeName:".google.protobuf.FieldOptions.EditionDefault"},{name:"features",number:21,type:11,label:1,typeName:".google.protobuf.FeatureSet"},{name:"feature_support",number:22,type:11,label:1,typeName:".google.protobuf.FieldOptions.FeatureSupport"},{name:"uninterpreted_option",number:999,type:11,label:3,typeName:".google.protobuf.UninterpretedOption"}],nestedType:[{name:"EditionDefault",field:[{name:"edition",number:3,type:14,label:1,typeName:".google.protobuf.Edition"},{name:"value",number:2,type:9,label:1}]},{name:"FeatureSupport",field:[{name:"edition_introduced",number:1,type:14,label:1,typeName:".google.protobuf.Edition"},{name:"edition_deprecated",number:2,type:14,label:1,typeName:".google.protobuf.Edition"},{name:"deprecation_warning",number:3,type:9,label:1},{name:"edition_removed",number:4,type:14,label:1,typeName:".google.protobuf.Edition"},{name:"removal_error",number:5,type:9,label:1}]}],enumType:[{name:"CType",value:[{name:"STRING",number:0},{name:"CORD",number:1},{name:"STRING_PIECE",number:2}]},{name:"JSType",value:[{name:"JS_NORMAL",number:0},{name:"JS_STRING",number:1},{name:"JS_NUMBER",number:2}]},{name:"OptionRetention",value:[{name:"RETENTION_UNKNOWN",number:0},{name:"RETENTION_RUNTIME",number:1},{name:"RETENTION_SOURCE",number:2}]},{name:"OptionTargetType",value:[{name:"TARGET_TYPE_UNKNOWN",number:0},{name:"TARGET_TYPE_FILE",number:1},{name:"TARGET_TYPE_EXTENSION_RANGE",number:2},{name:"TARGET_TYPE_MESSAGE",number:3},{name:"TARGET_TYPE_FIELD",number:4},{name:"TARGET_TYPE_ONEOF",number:5},{name:"TARGET_TYPE_ENUM",number:6},{name:"TARGET_TYPE_ENUM_ENTRY",number:7},{name:"TARGET_TYPE_SERVICE",number:8},{name:"TARGET_TYPE_METHOD",number:9}]}],extensionRange:[{start:990,end:999},{start:1e3,end:536870912}]},{name:"OneofOptions",field:[{name:"features",number:1,type:11,label:1,typeName:".google.protobuf.FeatureSet"},{name:"uninterpreted_option",number:999,type:11,label:3,typeName:".google.protobuf.UninterpretedOption"}],extensionRange:[{start:990,end:999},{start:1e3,end:536870912}]},{name:"EnumOptions",field:[{name:"allow_alias",number:2,type:8,label:1},{name:"deprecated",number:3,type:8,label:1,defaultValue:"false"},{name:"deprecated_legacy_json_field_conflicts",number:6,type:8,label:1,options:{deprecated:!0}},{name:"features",number:7,type:11,label:1,typeName:".google.protobuf.FeatureSet"},{name:"uninterpreted_option",number:999,type:11,label:3,typeName:".google.protobuf.UninterpretedOption"}],extensionRange:[{start:990,end:999},{start:1e3,end:536870912}]},{name:"EnumValueOptions",field:[{name:"deprecated",number:1,type:8,label:1,defaultValue:"false"},{name:"features",number:2,type:11,label:1,typeName:".google.protobuf.FeatureSet"},{name:"debug_redact",number:3,type:8,label:1,defaultValue:"false"},{name:"feature_support",number:4,type:11,label:1,typeName:".google.protobuf.FieldOptions.FeatureSupport"},{name:"uninterpreted_option",number:999,type:11,label:3,typeName:".google.protobuf.UninterpretedOption"}],extensionRange:[{start:990,end:999},{start:1e3,end:536870912}]},{name:"ServiceOptions",field:[{name:"features",number:34,type:11,label:1,typeName:".google.protobuf.FeatureSet"},{name:"deprecated",number:33,type:8,label:1,defaultValue:"false"},{name:"uninterpreted_option",number:999,type:11,label:3,typeName:".google.protobuf.UninterpretedOption"}],extensionRange:[{start:990,end:999},{start:1e3,end:536870912}]},{name:"MethodOptions",field:[{name:"deprecated",number:33,type:8,label:1,defaultValue:"false"},{name:"idempotency_level",number:34,type:14,label:1,typeName:".google.protobuf.MethodOptions.IdempotencyLevel",defaultValue:"IDEMPOTENCY_UNKNOWN"},{name:"features",number:35,type:11,label:1,typeName:".google.protobuf.FeatureSet"},{name:"uninterpreted_option",number:999,type:11,label:3,typeName:".google.protobuf.UninterpretedOption"}],enumType:[{name:"IdempotencyLevel",value:[{name:"IDEMPOTENCY_UNKNOWN",number:0},{name:"NO_SIDE_EFFECTS",number:1},{name:"IDEMPOTENT",number:2}]}],extensionRange:[{start:990,end:999},{start:1e3,end:536870912}]},{name:"UninterpretedOption",field:[{name:"name",number:2,type:11,label:3,typeName:".google.protobuf.UninterpretedOption.NamePart"},{name:"identifier_value",number:3,type:9,label:1},{name:"positive_int_value",number:4,type:4,label:1},{name:"negative_int_value",number:5,type:3,label:1},{name:"double_value",number:6,type:1,label:1},{name:"string_value",number:7,type:12,label:1},{name:"aggregate_value",number:8,type:9,label:1}],nestedType:[{name:"NamePart",field:[{name:"name_part",number:1,type:9,label:2},{name:"is_extension",number:2,type:8,label:2}]}]},{name:"FeatureSet",field:[{name:"field_presence",number:1,type:14,label:1,typeName:".google.protobuf.FeatureSet.FieldPresence",options:{retention:1,targets:[4,1],editionDefaults:[{value:"EXPLICIT",edition:900},{value:"IMPLICIT",edition:999},{value:"EXPLICIT",edition:1e3}]}},{name:"enum_type",number:2,type:14,label:1,typeName:".google.protobuf.FeatureSet.EnumType",options:{retention:1,targets:[6,1],editionDefaults:[{value:"CLOSED",edition:900},{value:"OPEN",edition:999}]}},{name:"repeated_field_encoding",number:3,type:14,label:1,typeName:".google.protobuf.FeatureSet.RepeatedFieldEncoding",options:{retention:1,targets:[4,1],editionDefaults:[{value:"EXPANDED",edition:900},{value:"PACKED",edition:999}]}},{name:"utf8_validation",number:4,type:14,label:1,typeName:".google.protobuf.FeatureSet.Utf8Validation",options:{retention:1,targets:[4,1],editionDefaults:[{value:"NONE",edition:900},{value:"VERIFY",edition:999}]}},{name:"message_encoding",number:5,type:14,label:1,typeName:".google.protobuf.FeatureSet.MessageEncoding",options:{retention:1,targets:[4,1],editionDefaults:[{value:"LENGTH_PREFIXED",edition:900}]}},{name:"json_format",number:6,type:14,label:1,typeName:".google.protobuf.FeatureSet.JsonFormat",options:{retention:1,targets:[3,6,1],editionDefaults:[{value:"LEGACY_BEST_EFFORT",edition:900},{value:"ALLOW",edition:999}]}},{name:"enforce_naming_style",number:7,type:14,label:1,typeName:".google.protobuf.FeatureSet.EnforceNamingStyle",options:{retention:2,targets:[1,2,3,4,5,6,7,8,9],editionDefaults:[{value:"STYLE_LEGACY",edition:900},{value:"STYLE2024",edition:1001},{value:"STYLE2026",edition:1002}]}},{name:"default_symbol_visibility",number:8,type:14,label:1,typeName:".google.protobuf.FeatureSet.VisibilityFeature.DefaultSymbolVisibility",options:{retention:2,targets:[1],editionDefaults:[{value:"EXPORT_ALL",edition:900},{value:"EXPORT_TOP_LEVEL",edition:1001},{value:"STRICT",edition:1002}]}},{name:"enforce_proto_limits",number:9,type:14,label:1,typeName:".google.protobuf.FeatureSet.ProtoLimitsFeature.EnforceProtoLimits",options:{retention:2,targets:[6,3,4,5],editionDefaults:[{value:"LEGACY_NO_EXPLICIT_LIMITS",edition:900},{value:"PROTO_LIMITS2026",edition:1002}]}}],nestedType:[{name:"VisibilityFeature",enumType:[{name:"DefaultSymbolVisibility",value:[{name:"DEFAULT_SYMBOL_VISIBILITY_UNKNOWN",number:0},{name:"EXPORT_ALL",number:1},{name:"EXPORT_TOP_LEVEL",number:2},{name:"LOCAL_ALL",number:3},{name:"STRICT",number:4}]}]},{name:"ProtoLimitsFeature",enumType:[{name:"EnforceProtoLimits",value:[{name:"PROTO_LIMITS_UNKNOWN",number:0},{name:"LEGACY_NO_EXPLICIT_LIMITS",number:1},{name:"PROTO_LIMITS2026",number:2}]}]}],enumType:[{name:"FieldPresence",value:[{name:"FIELD_PRESENCE_UNKNOWN",number:0},{name:"EXPLICIT",number:1},{name:"IMPLICIT",number:2},{name:"LEGACY_REQUIRED",number:3}]},{name:"EnumType",value:[{name:"ENUM_TYPE_UNKNOWN",number:0},{name:"OPEN",number:1},{name:"CLOSED",number:2}]},{name:"RepeatedFieldEncoding",value:[{name:"REPEATED_FIELD_ENCODING_UNKNOWN",number:0},{name:"PACKED",number:1},{name:"EXPANDED",number:2}]},{name:"Utf8Validation",value:[{name:"UTF8_VALIDATION_UNKNOWN",number:0},{name:"VERIFY",number:2},{name:"NONE",number:3}]},{name:"MessageEncoding",value:[{name:"MESSAGE_ENCODING_UNKNOWN",number:0},{name:"LENGTH_PREFIXED",number:1},{name:"DELIMITED",number:2}]},{name:"JsonFormat",value:[{name:"JSON_FORMAT_UNKNOWN",number:0},{name:"ALLOW",number:1},{name:"LEGACY_BEST_EFFORT",number:2}]},{name:"EnforceNamingStyle",value:[{name:"ENFORCE_NAMING_STYLE_UNKNOWN",number:0},{name:"STYLE2024",number:1},{name:"STYLE_LEGACY",number:2},{name:"STYLE2026",number:3}]}],extensionRange:[{start:1e3,end:9995},{start:9995,end:1e4},{start:1e4,end:10001}]},{name:"FeatureSetDefaults",field:[{name:"defaults",number:1,type:11,label:3,typeName:".google.protobuf.FeatureSetDefaults.FeatureSetEditionDefault"},{name:"minimum_edition",number:4,type:14,label:1,typeName:".google.protobuf.Edition"},{name:"maximum_edition",number:5,type:14,label:1,typeName:".google.protobuf.Edition"}],nestedType:[{name:"FeatureSetEditionDefault",field:[{name:"edition",number:3,type:14,label:1,typeName:".google.protobuf.Edition"},{name:"overridable_features",number:4,type:11,label:1,typeName:".google.protobuf.FeatureSet"},{name:"fixed_features",number:5,type:11,label:1,typeName:".google.protobuf.FeatureSet"}]}]},{name:"SourceCodeInfo",field:[{name:"location",number:1,type:11,label:3,typeName:".google.protobuf.SourceCodeInfo.Location"}],nestedType:[{name:"Location",field:[{name:"path",number:1,type:5,label:3,options:{packed:!0}},{name:"span",number:2,type:5,label:3,options:{packed:!0}},{name:"leading_comments",number:3,type:9,label:1},{name:"trailing_comments",number:4,type:9,label:1},{name:"leading_detached_comments",number:6,type:9,label:3}]}],extensionRange:[{start:536e6,end:536000001}]},{name:"GeneratedCodeInfo",field:[{name:"annotation",number:1,type:11,label:3,typeName:".google.protobuf.GeneratedCodeInfo.Annotation"}],nestedType:[{name:"Annotation",field:[{name:"path",number:1,type:5,label:3,options:{packed:!0}},{name:"source_file",number:2,type:9,label:1},{name:"begin",number:3,type:5,label:1},{name:"end",number:4,type:5,label:1},{name:"semantic",number:5,type:14,label:1,typeName:".google.protobuf.GeneratedCodeInfo.Annotation.Semantic"}],enumType:[{name:"Semantic",value:[{name:"NONE",number:0},{name:"SET",number:1},{name:"ALIAS",number:2}]}]}]}],enumType:[{name:"Edition",value:[{name:"EDITION_UNKNOWN",number:0},{name:"EDITION_LEGACY",number:900},{name:"EDITION_PROTO2",number:998},{name:"EDITION_PROTO3",number:999},{name:"EDITION_2023",number:1e3},{name:"EDITION_2024",number:1001},{name:"EDITION_2026",number:1002},{name:"EDITION_UNSTABLE",number:9999},{name:"EDITION_1_TEST_ONLY",number:1},{name:"EDITION_2_TEST_ONLY",number:2},{name:"EDITION_99997_TEST_ONLY",number:99997},{name:"EDITION_99998_TEST_ONLY",number:99998},{name:"EDITION_99999_TEST_ONLY",number:99999},{name:"EDITION_MAX",number:2147483647}]},{name:"SymbolVisibility",value:[{name:"VISIBILITY_UNSET",number:0},{name:"VISIBILITY_LOCAL",number:1},{name:"VISIBILITY_EXPORT",number:2}]}]});var x0=M(Ot,1);var s0;(function(e){e[e.DECLARATION=0]="DECLARATION",e[e.UNVERIFIED=1]="UNVERIFIED"})(s0||(s0={}));var o0;(function(e){e[e.DOUBLE=1]="DOUBLE",e[e.FLOAT=2]="FLOAT",e[e.INT64=3]="INT64",e[e.UINT64=4]="UINT64",e[e.INT32=5]="INT32",e[e.FIXED64=6]="FIXED64",e[e.FIXED32=7]="FIXED32",e[e.BOOL=8]="BOOL",e[e.STRING=9]="STRING",e[e.GROUP=10]="GROUP",e[e.MESSAGE=11]="MESSAGE",e[e.BYTES=12]="BYTES",e[e.UINT32=13]="UINT32",e[e.ENUM=14]="ENUM",e[e.SFIXED32=15]="SFIXED32",e[e.SFIXED64=16]="SFIXED64",e[e.SINT32=17]="SINT32",e[e.SINT64=18]="SINT64"})(o0||(o0={}));var a0;(function(e){e[e.OPTIONAL=1]="OPTIONAL",e[e.REPEATED=3]="REPEATED",e[e.REQUIRED=2]="REQUIRED"})(a0||(a0={}));var r0;(function(e){e[e.SPEED=1]="SPEED",e[e.CODE_SIZE=2]="CODE_SIZE",e[e.LITE_RUNTIME=3]="LITE_RUNTIME"})(r0||(r0={}));var i0;(function(e){e[e.STRING=0]="STRING",e[e.CORD=1]="CORD",e[e.STRING_PIECE=2]="STRING_PIECE"})(i0||(i0={}));var c0;(function(e){e[e.JS_NORMAL=0]="JS_NORMAL",e[e.JS_STRING=1]="JS_STRING",e[e.JS_NUMBER=2]="JS_NUMBER"})(c0||(c0={}));var p0;(function(e){e[e.RETENTION_UNKNOWN=0]="RETENTION_UNKNOWN",e[e.RETENTION_RUNTIME=1]="RETENTION_RUNTIME",e[e.RETENTION_SOURCE=2]="RETENTION_SOURCE"})(p0||(p0={}));var m0;(function(e){e[e.TARGET_TYPE_UNKNOWN=0]="TARGET_TYPE_UNKNOWN",e[e.TARGET_TYPE_FILE=1]="TARGET_TYPE_FILE",e[e.TARGET_TYPE_EXTENSION_RANGE=2]="TARGET_TYPE_EXTENSION_RANGE",e[e.TARGET_TYPE_MESSAGE=3]="TARGET_TYPE_MESSAGE",e[e.TARGET_TYPE_FIELD=4]="TARGET_TYPE_FIELD",e[e.TARGET_TYPE_ONEOF=5]="TARGET_TYPE_ONEOF",e[e.TARGET_TYPE_ENUM=6]="TARGET_TYPE_ENUM",e[e.TARGET_TYPE_ENUM_ENTRY=7]="TARGET_TYPE_ENUM_ENTRY",e[e.TARGET_TYPE_SERVICE=8]="TARGET_TYPE_SERVICE",e[e.TARGET_TYPE_METHOD=9]="TARGET_TYPE_METHOD"})(m0||(m0={}));var f0;(function(e){e[e.IDEMPOTENCY_UNKNOWN=0]="IDEMPOTENCY_UNKNOWN",e[e.NO_SIDE_EFFECTS=1]="NO_SIDE_EFFECTS",e[e.IDEMPOTENT=2]="IDEMPOTENT"})(f0||(f0={}));var d0;(function(e){e[e.DEFAULT_SYMBOL_VISIBILITY_UNKNOWN=0]="DEFAULT_SYMBOL_VISIBILITY_UNKNOWN",e[e.EXPORT_ALL=1]="EXPORT_ALL",e[e.EXPORT_TOP_LEVEL=2]="EXPORT_TOP_LEVEL",e[e.LOCAL_ALL=3]="LOCAL_ALL",e[e.STRICT=4]="STRICT"})(d0||(d0={}));var l0;(function(e){e[e.PROTO_LIMITS_UNKNOWN=0]="PROTO_LIMITS_UNKNOWN",e[e.LEGACY_NO_EXPLICIT_LIMITS=1]="LEGACY_NO_EXPLICIT_LIMITS",e[e.PROTO_LIMITS2026=2]="PROTO_LIMITS2026"})(l0||(l0={}));var g0;(function(e){e[e.FIELD_PRESENCE_UNKNOWN=0]="FIELD_PRESENCE_UNKNOWN",e[e.EXPLICIT=1]="EXPLICIT",e[e.IMPLICIT=2]="IMPLICIT",e[e.LEGACY_REQUIRED=3]="LEGACY_REQUIRED"})(g0||(g0={}));var R0;(function(e){e[e.ENUM_TYPE_UNKNOWN=0]="ENUM_TYPE_UNKNOWN",e[e.OPEN=1]="OPEN",e[e.CLOSED=2]="CLOSED"})(R0||(R0={}));var h0;(function(e){e[e.REPEATED_FIELD_ENCODING_UNKNOWN=0]="REPEATED_FIELD_ENCODING_UNKNOWN",e[e.PACKED=1]="PACKED",e[e.EXPANDED=2]="EXPANDED"})(h0||(h0={}));var b0;(function(e){e[e.UTF8_VALIDATION_UNKNOWN=0]="UTF8_VALIDATION_UNKNOWN",e[e.VERIFY=2]="VERIFY",e[e.NONE=3]="NONE"})(b0||(b0={}));var v0;(function(e){e[e.MESSAGE_ENCODING_UNKNOWN=0]="MESSAGE_ENCODING_UNKNOWN",e[e.LENGTH_PREFIXED=1]="LENGTH_PREFIXED",e[e.DELIMITED=2]="DELIMITED"})(v0||(v0={}));var y0;(function(e){e[e.JSON_FORMAT_UNKNOWN=0]="JSON_FORMAT_UNKNOWN",e[e.ALLOW=1]="ALLOW",e[e.LEGACY_BEST_EFFORT=2]="LEGACY_BEST_EFFORT"})(y0||(y0={}));var S0;(function(e){e[e.ENFORCE_NAMING_STYLE_UNKNOWN=0]="ENFORCE_NAMING_STYLE_UNKNOWN",e[e.STYLE2024=1]="STYLE2024",e[e.STYLE_LEGACY=2]="STYLE_LEGACY",e[e.STYLE2026=3]="STYLE2026"})(S0||(S0={}));var _0;(function(e){e[e.NONE=0]="NONE",e[e.SET=1]="SET",e[e.ALIAS=2]="ALIAS"})(_0||(_0={}));var E0;(function(e){e[e.EDITION_UNKNOWN=0]="EDITION_UNKNOWN",e[e.EDITION_LEGACY=900]="EDITION_LEGACY",e[e.EDITION_PROTO2=998]="EDITION_PROTO2",e[e.EDITION_PROTO3=999]="EDITION_PROTO3",e[e.EDITION_2023=1e3]="EDITION_2023",e[e.EDITION_2024=1001]="EDITION_2024",e[e.EDITION_2026=1002]="EDITION_2026",e[e.EDITION_UNSTABLE=9999]="EDITION_UNSTABLE",e[e.EDITION_1_TEST_ONLY=1]="EDITION_1_TEST_ONLY",e[e.EDITION_2_TEST_ONLY=2]="EDITION_2_TEST_ONLY",e[e.EDITION_99997_TEST_ONLY=99997]="EDITION_99997_TEST_ONLY",e[e.EDITION_99998_TEST_ONLY=99998]="EDITION_99998_TEST_ONLY",e[e.EDITION_99999_TEST_ONLY=99999]="EDITION_99999_TEST_ONLY",e[e.EDITION_MAX=2147483647]="EDITION_MAX"})(E0||(E0={}));var M0;(function(e){e[e.VISIBILITY_UNSET=0]="VISIBILITY_UNSET",e[e.VISIBILITY_LOCAL=1]="VISIBILITY_LOCAL",e[e.VISIBILITY_EXPORT=2]="VISIBILITY_EXPORT"})(M0||(M0={}));function wt(e){return Object.assign(Object.assign({readUnknownFields:!0,recursionLimit:100},e),{depth:0})}function W(e,t,u){let n=D(e);return ye(e).read(n,new O(t),wt(u),t.byteLength),n}var I0=new WeakMap;function ye(e){let t=I0.get(e);return t===void 0&&(t=kt(e)),t}function kt(e){let t=String(e),u=new Map,n={read:Pt(t,u),readGroup:Ut(t,u)};I0.set(e,n);for(let s of e.fields)u.set(s.number,Ct(s));return n}function Pt(e,t){return(u,n,s,o)=>{var a;if(++s.depth>s.recursionLimit)throw new Error(`cannot decode ${e} from binary: maximum recursion depth of ${s.recursionLimit} reached`);let r=n.pos+o,c=(a=u.$unknown)!==null&&a!==void 0?a:[];for(;n.pos<r;){let[i,p]=n.tag(),l=t.get(i);if(l===void 0){let g=n.skip(p,i,s.recursionLimit-s.depth);s.readUnknownFields&&c.push({no:i,wireType:p,data:g});continue}l(u,n,s,p)}c.length>0&&(u.$unknown=c),s.depth--}}function Ut(e,t){return(u,n,s,o)=>{var a;if(++s.depth>s.recursionLimit)throw new Error(`cannot decode ${e} from binary: maximum recursion depth of ${s.recursionLimit} reached`);let r,c,i=(a=u.$unknown)!==null&&a!==void 0?a:[];for(;n.pos<n.len&&([r,c]=n.tag(),c!=v.EndGroup);){let p=t.get(r);if(p===void 0){let l=n.skip(c,r,s.recursionLimit-s.depth);s.readUnknownFields&&i.push({no:r,wireType:c,data:l});continue}p(u,n,s,c)}if(c!=v.EndGroup||r!==o)throw new Error("invalid end group tag");i.length>0&&(u.$unknown=i),s.depth--}}function Ct(e){switch(e.fieldKind){case"scalar":return Bt(e);case"enum":return Ft(e);case"message":return Kt(e);case"list":return Vt(e);case"map":return Yt(e)}}function Bt(e){let t=ae(e.scalar,e.utf8Validation,e.longAsString),u=e.localName;if(e.oneof){let n=e.oneof.localName;return(s,o)=>{s[n]={case:u,value:t(o)}}}return(n,s)=>{n[u]=t(s)}}function Ft(e){var t;let u=e.localName,n=(t=e.oneof)===null||t===void 0?void 0:t.localName;if(e.enum.open)return n!==void 0?(a,r)=>{a[n]={case:u,value:r.int32()}}:(a,r)=>{a[u]=r.int32()};let s=e.enum.values,o=e.number;return(a,r,c,i)=>{var p;let l=r.int32();if(s.some(g=>g.number===l))n!==void 0?a[n]={case:u,value:l}:a[u]=l;else if(c.readUnknownFields){let g=[];Ie(l,g);let f=(p=a.$unknown)!==null&&p!==void 0?p:[];f.push({no:o,wireType:i,data:new Uint8Array(g)}),a.$unknown=f}}}function Kt(e){let t=e.localName,{toMessage:u,toLocal:n}=te(e),s=N0(e);if(e.oneof){let o=e.oneof.localName;return(a,r,c)=>{let i=a[o],p=u(i.case===t?i.value:void 0);s(p,r,c),a[o]={case:t,value:n(p)}}}return(o,a,r)=>{let c=u(o[t]);s(c,a,r),o[t]=n(c)}}function N0(e){let t=ye(e.message);if(e.delimitedEncoding){let u=e.number;return(n,s,o)=>t.readGroup(n,s,o,u)}return(u,n,s)=>t.read(u,n,s,n.uint32())}function Vt(e){let t=e.localName;if(e.listKind=="message"){let{toMessage:a,toLocal:r}=te(e),c=N0(e);return(i,p,l)=>{let g=a(void 0);c(g,p,l),i[t].push(r(g))}}let u=e.listKind=="enum"?m.INT32:e.scalar,n=e.listKind=="scalar"?e.longAsString:!1,s=ae(u,e.utf8Validation,n),o=u!=m.STRING&&u!=m.BYTES;return(a,r,c,i)=>{let p=a[t];if(i==v.LengthDelimited&&o){let l=r.uint32()+r.pos;for(;r.pos<l;)p.push(s(r))}else p.push(s(r))}}function Yt(e){let t=e.localName,u=ae(e.mapKey,e.utf8Validation,!1),n=K(e.mapKey,!1),s,o;switch(e.mapKind){case"scalar":{let a=e.scalar,r=ae(a,e.utf8Validation,!1);if(s=c=>r(c),a==m.BYTES)o=()=>new Uint8Array(0);else{let c=K(a,!1);o=()=>c}break}case"enum":{let a=e.enum.values[0].number;s=r=>r.int32(),o=()=>a;break}case"message":{let{toMessage:a,toLocal:r}=te(e),c=ye(e.message).read;s=(i,p,l)=>{let g=a(l);return c(g,i,p,i.uint32()),r(g)},o=()=>r(a(void 0));break}}return(a,r,c)=>{let i=a[t],p,l,g=r.uint32(),f=r.pos+g;for(;r.pos<f;){let[d,R]=r.tag();switch(d){case 1:p=u(r);break;case 2:l=s(r,c,l);break;default:r.skip(R,d,c.recursionLimit-c.depth)}}p===void 0&&(p=n),l===void 0&&(l=o()),G(i,p,l)}}function ae(e,t,u){switch(e){case m.STRING:return n=>n.string(t);case m.BOOL:return n=>n.bool();case m.DOUBLE:return n=>n.double();case m.FLOAT:return n=>n.float();case m.INT32:return n=>n.int32();case m.INT64:return u?n=>String(n.int64()):n=>n.int64();case m.UINT64:return u?n=>String(n.uint64()):n=>n.uint64();case m.FIXED64:return u?n=>String(n.fixed64()):n=>n.fixed64();case m.BYTES:return n=>n.bytes();case m.FIXED32:return n=>n.fixed32();case m.SFIXED32:return n=>n.sfixed32();case m.SFIXED64:return u?n=>String(n.sfixed64()):n=>n.sfixed64();case m.SINT64:return u?n=>String(n.sint64()):n=>n.sint64();case m.UINT32:return n=>n.uint32();case m.SINT32:return n=>n.sint32()}}function b(e,t){var u;let n=W(x0,Ye(e));return n.messageType.forEach($),n.dependency=(u=t?.map(o=>o.proto.name))!==null&&u!==void 0?u:[],se(n,o=>t?.find(a=>a.proto.name===o)).getFile(n.name)}var y=b("Ch9nb29nbGUvcHJvdG9idWYvdGltZXN0YW1wLnByb3RvEg9nb29nbGUucHJvdG9idWYiKwoJVGltZXN0YW1wEg8KB3NlY29uZHMYASABKAMSDQoFbmFub3MYAiABKAVChQEKE2NvbS5nb29nbGUucHJvdG9idWZCDlRpbWVzdGFtcFByb3RvUAFaMmdvb2dsZS5nb2xhbmcub3JnL3Byb3RvYnVmL3R5cGVzL2tub3duL3RpbWVzdGFtcHBi+AEBogIDR1BCqgIeR29vZ2xlLlByb3RvYnVmLldlbGxLbm93blR5cGVzYgZwcm90bzM");var T=b("Ch5nb29nbGUvcHJvdG9idWYvZHVyYXRpb24ucHJvdG8SD2dvb2dsZS5wcm90b2J1ZiIqCghEdXJhdGlvbhIPCgdzZWNvbmRzGAEgASgDEg0KBW5hbm9zGAIgASgFQoMBChNjb20uZ29vZ2xlLnByb3RvYnVmQg1EdXJhdGlvblByb3RvUAFaMWdvb2dsZS5nb2xhbmcub3JnL3Byb3RvYnVmL3R5cGVzL2tub3duL2R1cmF0aW9ucGL4AQGiAgNHUEKqAh5Hb29nbGUuUHJvdG9idWYuV2VsbEtub3duVHlwZXNiBnByb3RvMw");function Se(e){let t=_[e];return typeof t!="string"?e.toString():t[0].toLowerCase()+t.substring(1).replace(/[A-Z]/g,u=>"_"+u.toLowerCase())}var X=class e extends Error{constructor(t,u=_.Unknown,n,s,o){super($t(t,u)),this.name="ConnectError",this.isWireError=!1,Object.setPrototypeOf(this,new.target.prototype),this.rawMessage=t,this.code=u,this.metadata=new Headers(n??{}),this.details=s??[],this.cause=o}static from(t,u=_.Unknown){return t instanceof e?t:t instanceof Error?t.name=="AbortError"||t.name=="TimeoutError"?new e(t.message,_.Canceled):new e(t.message,u,void 0,void 0,t):new e(String(t),u,void 0,void 0,t)}static[Symbol.hasInstance](t){return t instanceof Error?Object.getPrototypeOf(t)===e.prototype?!0:t.name==="ConnectError"&&"code"in t&&typeof t.code=="number"&&"metadata"in t&&"details"in t&&Array.isArray(t.details)&&"rawMessage"in t&&typeof t.rawMessage=="string"&&"cause"in t:!1}findDetails(t){let u=t.kind==="message"?{getMessage:s=>s===t.typeName?t:void 0}:t,n=[];for(let s of this.details){if("desc"in s){u.getMessage(s.desc.typeName)&&n.push(D(s.desc,s.value));continue}let o=u.getMessage(s.type);if(o)try{n.push(W(o,s.value))}catch{}}return n}};function $t(e,t){return e.length?`[${Se(t)}] ${e}`:`[${Se(t)}]`}function T0(e,t){let u={};for(let n of e.methods){let s=t(n);s!=null&&(u[n.localName]=s)}return u}var Ht=function(e){if(!Symbol.asyncIterator)throw new TypeError("Symbol.asyncIterator is not defined.");var t=e[Symbol.asyncIterator],u;return t?t.call(e):(e=typeof __values=="function"?__values(e):e[Symbol.iterator](),u={},n("next"),n("throw"),n("return"),u[Symbol.asyncIterator]=function(){return this},u);function n(o){u[o]=e[o]&&function(a){return new Promise(function(r,c){a=e[o](a),s(r,c,a.done,a.value)})}}function s(o,a,r,c){Promise.resolve(c).then(function(i){o({value:i,done:r})},a)}},z=function(e){return this instanceof z?(this.v=e,this):new z(e)},jt=function(e,t,u){if(!Symbol.asyncIterator)throw new TypeError("Symbol.asyncIterator is not defined.");var n=u.apply(e,t||[]),s,o=[];return s=Object.create((typeof AsyncIterator=="function"?AsyncIterator:Object).prototype),r("next"),r("throw"),r("return",a),s[Symbol.asyncIterator]=function(){return this},s;function a(f){return function(d){return Promise.resolve(d).then(f,l)}}function r(f,d){n[f]&&(s[f]=function(R){return new Promise(function(h,I){o.push([f,R,h,I])>1||c(f,R)})},d&&(s[f]=d(s[f])))}function c(f,d){try{i(n[f](d))}catch(R){g(o[0][3],R)}}function i(f){f.value instanceof z?Promise.resolve(f.value.v).then(p,l):g(o[0][2],f)}function p(f){c("next",f)}function l(f){c("throw",f)}function g(f,d){f(d),o.shift(),o.length&&c(o[0][0],o[0][1])}},Wt=function(e){var t,u;return t={},n("next"),n("throw",function(s){throw s}),n("return"),t[Symbol.iterator]=function(){return this},t;function n(s,o){t[s]=e[s]?function(a){return(u=!u)?{value:z(e[s](a)),done:!1}:o?o(a):a}:o}};function L0(e){return jt(this,arguments,function*(){yield z(yield*Wt(Ht(e)))})}var q0=function(e){if(!Symbol.asyncIterator)throw new TypeError("Symbol.asyncIterator is not defined.");var t=e[Symbol.asyncIterator],u;return t?t.call(e):(e=typeof __values=="function"?__values(e):e[Symbol.iterator](),u={},n("next"),n("throw"),n("return"),u[Symbol.asyncIterator]=function(){return this},u);function n(o){u[o]=e[o]&&function(a){return new Promise(function(r,c){a=e[o](a),s(r,c,a.done,a.value)})}}function s(o,a,r,c){Promise.resolve(c).then(function(i){o({value:i,done:r})},a)}},C=function(e){return this instanceof C?(this.v=e,this):new C(e)},Xt=function(e){var t,u;return t={},n("next"),n("throw",function(s){throw s}),n("return"),t[Symbol.iterator]=function(){return this},t;function n(s,o){t[s]=e[s]?function(a){return(u=!u)?{value:C(e[s](a)),done:!1}:o?o(a):a}:o}},zt=function(e,t,u){if(!Symbol.asyncIterator)throw new TypeError("Symbol.asyncIterator is not defined.");var n=u.apply(e,t||[]),s,o=[];return s=Object.create((typeof AsyncIterator=="function"?AsyncIterator:Object).prototype),r("next"),r("throw"),r("return",a),s[Symbol.asyncIterator]=function(){return this},s;function a(f){return function(d){return Promise.resolve(d).then(f,l)}}function r(f,d){n[f]&&(s[f]=function(R){return new Promise(function(h,I){o.push([f,R,h,I])>1||c(f,R)})},d&&(s[f]=d(s[f])))}function c(f,d){try{i(n[f](d))}catch(R){g(o[0][3],R)}}function i(f){f.value instanceof C?Promise.resolve(f.value.v).then(p,l):g(o[0][2],f)}function p(f){c("next",f)}function l(f){c("throw",f)}function g(f,d){f(d),o.shift(),o.length&&c(o[0][0],o[0][1])}};function J(e,t){return T0(e,u=>{switch(u.methodKind){case"unary":return Jt(t,u);case"server_streaming":return Zt(t,u);case"client_streaming":return Qt(t,u);case"bidi_streaming":return en(t,u);default:return null}})}function Jt(e,t){return async(u,n)=>{var s,o;let a=await e.unary(t,n?.signal,n?.timeoutMs,n?.headers,u,n?.contextValues);return(s=n?.onHeader)===null||s===void 0||s.call(n,a.header),(o=n?.onTrailer)===null||o===void 0||o.call(n,a.trailer),a.message}}function Zt(e,t){return(u,n)=>A0(e.stream(t,n?.signal,n?.timeoutMs,n?.headers,L0([u]),n?.contextValues),n)}function Qt(e,t){return async(u,n)=>{var s,o,a,r,c,i;let p=await e.stream(t,n?.signal,n?.timeoutMs,n?.headers,u,n?.contextValues);(c=n?.onHeader)===null||c===void 0||c.call(n,p.header);let l,g=0;try{for(var f=!0,d=q0(p.message),R;R=await d.next(),s=R.done,!s;f=!0)r=R.value,f=!1,l=r,g++}catch(h){o={error:h}}finally{try{!f&&!s&&(a=d.return)&&await a.call(d)}finally{if(o)throw o.error}}if(!l)throw new X("protocol error: missing response message",_.Unimplemented);if(g>1)throw new X("protocol error: received extra messages for client streaming method",_.Unimplemented);return(i=n?.onTrailer)===null||i===void 0||i.call(n,p.trailer),l}}function en(e,t){return(u,n)=>A0(e.stream(t,n?.signal,n?.timeoutMs,n?.headers,u,n?.contextValues),n)}function A0(e,t){return(function(){return zt(this,arguments,function*(){var u,n;let s=yield C(e);(u=t?.onHeader)===null||u===void 0||u.call(t,s.header),yield C(yield*Xt(q0(s.message))),(n=t?.onTrailer)===null||n===void 0||n.call(t,s.trailer)})})()}function x(e,t,...u){if(u.length>0)throw new Error;return e.services[t]}var L=b(btoa(`
+raftchat/v1/profile.proto\vraftchat.v1"\x97
+\x07Profile\f
+name (	
+\fdisplay_name (	
+
+avatar_uri (	&
+kind (2.raftchat.v1.AccountKind
+
+name_is_id (\b
+avatar_from_host (\b*r
+\vAccountKind
+ACCOUNT_KIND_UNSPECIFIED\0
+ACCOUNT_KIND_PERSON
+ACCOUNT_KIND_GUEST
+ACCOUNT_KIND_BOTB$Z"example.com/chat/rpc/chatpb;chatpbbproto3`));var q=b(btoa(`
+raftchat/v1/message.proto\vraftchat.v1"\x96
+\x07Message
+\x07room_id (	\v
+seq (
+sender (	\f
+text (	/
+\vcreate_time (\v2.google.protobuf.Timestamp
+\brevision (\r/
+\vupdate_time\x07 (\v2.google.protobuf.Timestamp/
+\vdelete_time\b (\v2.google.protobuf.Timestamp
+\breply_to	 (
+\bmentions
+ (	
+mentions_everyone\v (\b
+silent\f (\b,
+\vattachments\r (\v2.raftchat.v1.Attachment\f
+data (	(
+	reactions (\v2.raftchat.v1.Reaction,
+\bpin_time (\v2.google.protobuf.Timestamp
+\rown_reactions (	
+	thread_id (	
+thread_replies (5
+thread_reply_time (\v2.google.protobuf.Timestamp\f
+type- (	
+system. (\b.
+\fstream_state/ (2.raftchat.v1.StreamState
+\x07choices0 (	
+	requester1 (	,
+sender_profile (\v2.raftchat.v1.Profile.
+mention_profiles (\v2.raftchat.v1.Profile")
+	MessageId
+\x07room_id (	\v
+seq ("\xA3
+
+Attachment\v
+uri (	\f
+name (	
+
+media_type (	
+
+size_bytes (
+sha256 (\f\f
+data (	
+\rthumbnail_uri\x07 (	\r
+width\b (\r
+height	 (\r"&
+\bReaction\v
+key (	\r
+count ("+
+\rUserReactions\f
+user (	\f
+keys (	"t
+Target
+\x07room_id (	H\0
+user (	H\0-
+\vthread_root (\v2.raftchat.v1.MessageIdH\0
+\broom_key- (	H\0B
+to"\x90
+\vSendRequest
+\foperation_id (	#
+target (\v2.raftchat.v1.Target\f
+text (	
+\breply_to (
+\bmentions (	
+mentions_everyone (\b
+silent\x07 (\b,
+\vattachments\b (\v2.raftchat.v1.Attachment\f
+data	 (	\f
+type- (	
+stream. (\b
+\x07choices/ (	"5
+\fSendResponse%
+\x07receipt (\v2.raftchat.v1.Receipt"\x9C
+AppendMessageRequest
+\x07room_id (	\v
+seq (
+offset (\r\f
+text (	
+finish (\b
+	interrupt (\b
+\x07choices\x07 (	
+\foperation_id\b (	"
+AppendMessageResponse"H
+StopMessageRequest
+\x07room_id (	\v
+seq (
+\foperation_id (	"
+StopMessageResponse"k
+\x07Receipt
+\x07room_id (	\v
+seq (/
+\vcreate_time (\v2.google.protobuf.Timestamp
+	duplicate (\b"\xD7
+ListMessagesRequest#
+target (\v2.raftchat.v1.Target
+	page_size (
+
+page_token (	!
+order (2.raftchat.v1.Order
+	after_seq (
+
+before_seq (*
+filter\x07 (2.raftchat.v1.MessageFilter"\x86
+ListMessagesResponse&
+\bmessages (\v2.raftchat.v1.Message
+next_page_token (	-
+quoted_messages (\v2.raftchat.v1.Message"8
+BatchGetMessagesRequest
+\x07room_id (	\f
+seqs ("B
+BatchGetMessagesResponse&
+\bmessages (\v2.raftchat.v1.Message"\xE0
+SearchMessagesRequest#
+target (\v2.raftchat.v1.Target\r
+words (	
+sender (	.
+
+start_time (\v2.google.protobuf.Timestamp,
+\bend_time (\v2.google.protobuf.Timestamp
+	page_size (
+
+page_token\x07 (	"\x86
+SearchMessagesResponse&
+\bmessages (\v2.raftchat.v1.Message
+next_page_token (	+
+
+highlights (\v2.raftchat.v1.Highlights"4
+
+Highlights&
+ranges (\v2.raftchat.v1.TextRange"'
+	TextRange\r
+start (\r\v
+end (\r"\xE5
+UpdateMessageRequest
+\foperation_id (	
+\x07room_id (	\v
+seq (\f
+text (	
+\bmentions (	
+mentions_everyone (\b,
+\vattachments\x07 (\v2.raftchat.v1.Attachment\f
+data\b (	
+\brevision	 (\rH\0\x88B\v
+	_revision">
+UpdateMessageResponse%
+\x07message (\v2.raftchat.v1.Message"L
+DeleteMessagesRequest
+\foperation_id (	
+\x07room_id (	\f
+seqs ("
+DeleteMessagesResponse"r
+\fReactRequest
+\foperation_id (	
+\x07room_id (	\v
+seq (\v
+key (	
+remove (\b
+	everybody (\b"6
+\rReactResponse%
+\x07message (\v2.raftchat.v1.Message"[
+ListReactionsRequest
+\x07room_id (	\v
+seq (
+	page_size (
+
+page_token (	"[
+ListReactionsResponse)
+users (\v2.raftchat.v1.UserReactions
+next_page_token (	"W
+PinMessageRequest
+\foperation_id (	
+\x07room_id (	\v
+seq (
+remove (\b"
+PinMessageResponse"X
+SaveMessageRequest
+\foperation_id (	
+\x07room_id (	\v
+seq (
+remove (\b"
+SaveMessageResponse"Z
+ReportMessageRequest
+\foperation_id (	
+\x07room_id (	\v
+seq (
+reason (	"
+ReportMessageResponse"\x84
+Report
+
+id (	
+\breporter (	
+reason (	%
+\x07message (\v2.raftchat.v1.Message%
+\x07context (\v2.raftchat.v1.Message"A
+ListSavedMessagesRequest
+	page_size (
+
+page_token (	"\\
+ListSavedMessagesResponse&
+\bmessages (\v2.raftchat.v1.Message
+next_page_token (	"J
+HideMessagesRequest
+\foperation_id (	
+\x07room_id (	\f
+seqs ("
+HideMessagesResponse"E
+MarkReadRequest
+\foperation_id (	
+\x07room_id (	\v
+seq ("
+MarkReadResponse*z
+\vStreamState
+STREAM_STATE_UNSPECIFIED\0
+STREAM_STATE_OPEN
+STREAM_STATE_STOPPED
+STREAM_STATE_INTERRUPTED*\x81
+\rMessageFilter
+MESSAGE_FILTER_UNSPECIFIED\0
+MESSAGE_FILTER_PINNED
+MESSAGE_FILTER_FILES\x1B
+MESSAGE_FILTER_MENTIONS*N
+Order
+ORDER_UNSPECIFIED\0
+ORDER_NEWEST_FIRST
+ORDER_OLDEST_FIRST2\xCE
+
+MessageService;
+Send.raftchat.v1.SendRequest.raftchat.v1.SendResponseV
+\rAppendMessage!.raftchat.v1.AppendMessageRequest".raftchat.v1.AppendMessageResponseP
+\vStopMessage.raftchat.v1.StopMessageRequest .raftchat.v1.StopMessageResponseS
+\fListMessages .raftchat.v1.ListMessagesRequest!.raftchat.v1.ListMessagesResponse_
+BatchGetMessages$.raftchat.v1.BatchGetMessagesRequest%.raftchat.v1.BatchGetMessagesResponseY
+SearchMessages".raftchat.v1.SearchMessagesRequest#.raftchat.v1.SearchMessagesResponseV
+\rUpdateMessage!.raftchat.v1.UpdateMessageRequest".raftchat.v1.UpdateMessageResponseY
+DeleteMessages".raftchat.v1.DeleteMessagesRequest#.raftchat.v1.DeleteMessagesResponse>
+React.raftchat.v1.ReactRequest.raftchat.v1.ReactResponseV
+\rListReactions!.raftchat.v1.ListReactionsRequest".raftchat.v1.ListReactionsResponseM
+
+PinMessage.raftchat.v1.PinMessageRequest.raftchat.v1.PinMessageResponseP
+\vSaveMessage.raftchat.v1.SaveMessageRequest .raftchat.v1.SaveMessageResponseb
+ListSavedMessages%.raftchat.v1.ListSavedMessagesRequest&.raftchat.v1.ListSavedMessagesResponseV
+\rReportMessage!.raftchat.v1.ReportMessageRequest".raftchat.v1.ReportMessageResponseS
+\fHideMessages .raftchat.v1.HideMessagesRequest!.raftchat.v1.HideMessagesResponseG
+\bMarkRead.raftchat.v1.MarkReadRequest.raftchat.v1.MarkReadResponseB$Z"example.com/chat/rpc/chatpb;chatpbbproto3`),[y,L]);var F=b(btoa(`
+raftchat/v1/room.proto\vraftchat.v1"\xB3
+Room
+
+id (	#
+kind (2.raftchat.v1.RoomKind\f
+name (	\f
+peer (	/
+\vcreate_time (\v2.google.protobuf.Timestamp
+\x07members (
+\blast_seq\x07 (
+\bread_seq\b (
+unread	 (\r
+topic
+ (	
+
+avatar_uri\v (	\f
+data\f (	!
+rules (\v2.raftchat.v1.Rules
+	first_seq (/
+\vdelete_time (\v2.google.protobuf.Timestamp%
+role (2.raftchat.v1.MemberRole
+unread_mentions (
+\fdisplay_name (	*
+\flast_message (\v2.raftchat.v1.Message
+\x07inviter (	+
+\vthread_root (\v2.raftchat.v1.MessageId@
+notification_settings (\v2!.raftchat.v1.NotificationSettings\v
+key- (	
+\barchived2 (\b
+\rother_members3 (	
+avatar_from_host4 (\b"\xA1
+NotificationSettings-
+level (2.raftchat.v1.NotificationLevel1
+\rmute_end_time (\v2.google.protobuf.Timestamp
+\rmarked_unread (\b
+\bfavorite (\b"\xBA
+Rules%
+send (2.raftchat.v1.MemberRole'
+invite (2.raftchat.v1.MemberRole'
+update (2.raftchat.v1.MemberRole&
+react (2.raftchat.v1.MemberRole1
+mention_everyone (2.raftchat.v1.MemberRole$
+pin (2.raftchat.v1.MemberRole,
+	slow_mode\x07 (\v2.google.protobuf.Duration
+\fhide_history\b (\b,
+	retention	 (\v2.google.protobuf.Duration-
+\fthread_reply
+ (2.raftchat.v1.MemberRole
+guests_allowed\v (\b";
+OpenDirectRoomRequest
+\foperation_id (	\f
+name (	"9
+OpenDirectRoomResponse
+room (\v2.raftchat.v1.Room"\xC6
+CreateRoomRequest
+\foperation_id (	\f
+name (	#
+kind (2.raftchat.v1.RoomKind\r
+topic (	
+
+avatar_uri (	\f
+data (	!
+rules\x07 (\v2.raftchat.v1.Rules
+\fdisplay_name\b (	"5
+CreateRoomResponse
+room (\v2.raftchat.v1.Room"3
+GetRoomRequest
+\x07room_id (	
+\broom_key- (	"2
+GetRoomResponse
+room (\v2.raftchat.v1.Room"\x87
+UpdateRoomRequest
+\foperation_id (	
+\x07room_id (	
+name (	H\0\x88
+topic (	H\x88
+
+avatar_uri (	H\x88
+data (	H\x88!
+rules\x07 (\v2.raftchat.v1.Rules
+\fdisplay_name\b (	H\x88B\x07
+_nameB\b
+_topicB\r
+\v_avatar_uriB\x07
+_dataB
+\r_display_name"5
+UpdateRoomResponse
+room (\v2.raftchat.v1.Room"}
+SetRoleRequest
+\foperation_id (	
+\x07room_id (	\f
+user (	%
+role (2.raftchat.v1.MemberRole
+\x07end_ban (\b"
+SetRoleResponse":
+DeleteRoomRequest
+\foperation_id (	
+\x07room_id (	"
+DeleteRoomResponse"R
+JoinRoomRequest
+\foperation_id (	
+\x07room_id (	H\0
+name (	H\0B
+room"3
+JoinRoomResponse
+room (\v2.raftchat.v1.Room"9
+LeaveRoomRequest
+\foperation_id (	
+\x07room_id (	"
+LeaveRoomResponse"L
+ArchiveRoomRequest
+\foperation_id (	
+\x07room_id (	
+\x07restore (\b"
+ArchiveRoomResponse"
+GetUnreadCountRequest"(
+GetUnreadCountResponse
+unread (\r"K
+ListRoomsRequest
+	page_size (
+
+page_token (	
+\barchived (\b"^
+ListRoomsResponse 
+rooms (\v2.raftchat.v1.Room
+next_page_token (	
+cursor (	"L
+SearchRoomsRequest
+\x07pattern (	
+	page_size (
+
+page_token (	"P
+SearchRoomsResponse 
+rooms (\v2.raftchat.v1.Room
+next_page_token (	"\x84
+ListMembersRequest
+\x07room_id (	
+	page_size (
+
+page_token (	%
+role (2.raftchat.v1.MemberRole
+\x07pattern (	"T
+ListMembersResponse$
+\x07members (\v2.raftchat.v1.Member
+next_page_token (	"c
+ListThreadsRequest
+\x07room_id (	
+	page_size (
+
+page_token (	
+\ronly_followed (\b"R
+ListThreadsResponse"
+\x07threads (\v2.raftchat.v1.Room
+next_page_token (	"\x8C
+!UpdateNotificationSettingsRequest
+\foperation_id (	
+\x07room_id (	@
+notification_settings (\v2!.raftchat.v1.NotificationSettings"E
+"UpdateNotificationSettingsResponse
+room (\v2.raftchat.v1.Room"O
+Member\f
+name (	
+\bread_seq (%
+role (2.raftchat.v1.MemberRole*\x91
+NotificationLevel"
+NOTIFICATION_LEVEL_UNSPECIFIED\0
+NOTIFICATION_LEVEL_ALL
+\x1BNOTIFICATION_LEVEL_MENTIONS\x1B
+NOTIFICATION_LEVEL_NONE*~
+\bRoomKind
+ROOM_KIND_UNSPECIFIED\0
+ROOM_KIND_DIRECT
+ROOM_KIND_PUBLIC
+ROOM_KIND_PRIVATE
+ROOM_KIND_THREAD*\xEA
+
+MemberRole\x1B
+MEMBER_ROLE_UNSPECIFIED\0
+MEMBER_ROLE_BANNED
+MEMBER_ROLE_NONE
+MEMBER_ROLE_INVITED
+MEMBER_ROLE_READER
+MEMBER_ROLE_MEMBER
+MEMBER_ROLE_MODERATOR
+MEMBER_ROLE_OWNER\x07
+MEMBER_ROLE_NOBODY\b2\xE4	
+\vRoomServiceY
+OpenDirectRoom".raftchat.v1.OpenDirectRoomRequest#.raftchat.v1.OpenDirectRoomResponseM
+
+CreateRoom.raftchat.v1.CreateRoomRequest.raftchat.v1.CreateRoomResponseD
+\x07GetRoom\x1B.raftchat.v1.GetRoomRequest.raftchat.v1.GetRoomResponseM
+
+UpdateRoom.raftchat.v1.UpdateRoomRequest.raftchat.v1.UpdateRoomResponseM
+
+DeleteRoom.raftchat.v1.DeleteRoomRequest.raftchat.v1.DeleteRoomResponseG
+\bJoinRoom.raftchat.v1.JoinRoomRequest.raftchat.v1.JoinRoomResponseJ
+	LeaveRoom.raftchat.v1.LeaveRoomRequest.raftchat.v1.LeaveRoomResponseP
+\vArchiveRoom.raftchat.v1.ArchiveRoomRequest .raftchat.v1.ArchiveRoomResponseD
+\x07SetRole\x1B.raftchat.v1.SetRoleRequest.raftchat.v1.SetRoleResponseJ
+	ListRooms.raftchat.v1.ListRoomsRequest.raftchat.v1.ListRoomsResponseY
+GetUnreadCount".raftchat.v1.GetUnreadCountRequest#.raftchat.v1.GetUnreadCountResponseP
+\vSearchRooms.raftchat.v1.SearchRoomsRequest .raftchat.v1.SearchRoomsResponseP
+\vListMembers.raftchat.v1.ListMembersRequest .raftchat.v1.ListMembersResponseP
+\vListThreads.raftchat.v1.ListThreadsRequest .raftchat.v1.ListThreadsResponse}
+UpdateNotificationSettings..raftchat.v1.UpdateNotificationSettingsRequest/.raftchat.v1.UpdateNotificationSettingsResponseB$Z"example.com/chat/rpc/chatpb;chatpbbproto3`),[T,y,q]);var re=b(btoa(`
+raftchat/v1/account.proto\vraftchat.v1"\xDF
+\x07Account\f
+name (	/
+\vcreate_time (\v2.google.protobuf.Timestamp.
+
+login_time (\v2.google.protobuf.Timestamp
+\fdisplay_name (	
+
+avatar_uri (	\f
+data (	%
+\x07privacy\x07 (\v2.raftchat.v1.Privacy&
+kind\b (2.raftchat.v1.AccountKind
+\boperator	 (\b
+
+name_is_id
+ (\b
+display_name_from_host\v (\b
+avatar_from_host\f (\b"X
+\x07Privacy
+\rhide_presence (\b
+hide_read_markers (\b\x1B
+reject_new_contacts (\b"f
+\x07Session
+
+id (	/
+\vcreate_time (\v2.google.protobuf.Timestamp\r
+label (	
+\x07current (\b"L
+RegisterRequest
+\foperation_id (	\f
+name (	
+\bpassword (	B\x80"9
+RegisterResponse%
+\x07account (\v2.raftchat.v1.Account"3
+\fLoginRequest\f
+name (	
+\bpassword (	B\x80"\x95
+\rLoginResponse
+token (	B\x80%
+\x07account (\v2.raftchat.v1.Account/
+\vserver_time (\v2.google.protobuf.Timestamp
+replaced_session (\b"*
+CreateGuestRequest
+\fdisplay_name (	"\x81
+CreateGuestResponse
+token (	B\x80%
+\x07account (\v2.raftchat.v1.Account/
+\vserver_time (\v2.google.protobuf.Timestamp"s
+\rLogoutRequest
+\foperation_id (	\v
+all (\b
+
+session_id (	
+
+push_token (	B\x80H\0\x88B\r
+\v_push_token"
+LogoutResponse"c
+ChangePasswordRequest
+\foperation_id (	
+\fold_password (	B\x80
+\fnew_password (	B\x80",
+ChangePasswordResponse
+token (	B\x80"R
+DeleteAccountRequest
+\foperation_id (	
+\bpassword (	B\x80\r
+erase (\b"
+DeleteAccountResponse"*
+ExportAccountRequest
+
+page_token (	"\\
+ExportAccountResponse*
+\x07records (\v2.raftchat.v1.ExportRecord
+next_page_token (	"\x93
+\fExportRecord'
+\x07account (\v2.raftchat.v1.AccountH\0'
+\x07session (\v2.raftchat.v1.SessionH\0!
+room (\v2.raftchat.v1.RoomH\0'
+\x07message (\v2.raftchat.v1.MessageH\03
+	reactions (\v2.raftchat.v1.ExportedReactionsH\0/
+\rsaved_message (\v2.raftchat.v1.MessageIdH\00
+hidden_message\x07 (\v2.raftchat.v1.MessageIdH\0
+\fblocked_user\b (	H\0-
+report	 (\v2\x1B.raftchat.v1.ExportedReportH\0B
+kind"M
+ExportedReactions*
+
+message_id (\v2.raftchat.v1.MessageId\f
+keys (	"}
+ExportedReport*
+
+message_id (\v2.raftchat.v1.MessageId
+reason (	/
+\vcreate_time (\v2.google.protobuf.Timestamp"M
+ListAccountsRequest
+\x07pattern (	
+	page_size (
+
+page_token (	"W
+ListAccountsResponse&
+\baccounts (\v2.raftchat.v1.Account
+next_page_token (	"
+GetOwnAccountRequest">
+GetOwnAccountResponse%
+\x07account (\v2.raftchat.v1.Account"(
+BatchGetAccountsRequest\r
+names (	"B
+BatchGetAccountsResponse&
+\baccounts (\v2.raftchat.v1.Account"\xBA
+UpdateAccountRequest
+\foperation_id (	
+\fdisplay_name (	H\0\x88
+
+avatar_uri (	H\x88
+data (	H\x88
+\rhide_presence (\bH\x88
+hide_read_markers (\bH\x88 
+reject_new_contacts\x07 (\bH\x88B
+\r_display_nameB\r
+\v_avatar_uriB\x07
+_dataB
+_hide_presenceB
+_hide_read_markersB
+_reject_new_contacts">
+UpdateAccountResponse%
+\x07account (\v2.raftchat.v1.Account"I
+BlockAccountRequest
+\foperation_id (	\f
+user (	
+remove (\b"
+BlockAccountResponse"
+ListBlockedAccountsRequest",
+\x1BListBlockedAccountsResponse\r
+users (	"
+ListSessionsRequest">
+ListSessionsResponse&
+\bsessions (\v2.raftchat.v1.Session"\x94
+UpdateSessionRequest
+\foperation_id (	
+label (	H\0\x88
+
+push_token (	B\x80H\x88\x1B
+old_push_token (	B\x80B\b
+_labelB\r
+\v_push_token"
+UpdateSessionResponse")
+BatchGetPresencesRequest\r
+users (	"E
+BatchGetPresencesResponse(
+	presences (\v2.raftchat.v1.Presence"{
+\bPresence\f
+user (	)
+state (2.raftchat.v1.PresenceState6
+last_activity_time (\v2.google.protobuf.Timestamp*\x7F
+\rPresenceState
+PRESENCE_STATE_UNSPECIFIED\0
+PRESENCE_STATE_OFFLINE
+PRESENCE_STATE_AWAY
+PRESENCE_STATE_ONLINE2\xEF
+
+AccountServiceG
+\bRegister.raftchat.v1.RegisterRequest.raftchat.v1.RegisterResponse>
+Login.raftchat.v1.LoginRequest.raftchat.v1.LoginResponseP
+\vCreateGuest.raftchat.v1.CreateGuestRequest .raftchat.v1.CreateGuestResponseA
+Logout.raftchat.v1.LogoutRequest\x1B.raftchat.v1.LogoutResponseY
+ChangePassword".raftchat.v1.ChangePasswordRequest#.raftchat.v1.ChangePasswordResponseV
+\rDeleteAccount!.raftchat.v1.DeleteAccountRequest".raftchat.v1.DeleteAccountResponseV
+\rExportAccount!.raftchat.v1.ExportAccountRequest".raftchat.v1.ExportAccountResponseS
+\fListAccounts .raftchat.v1.ListAccountsRequest!.raftchat.v1.ListAccountsResponseV
+\rGetOwnAccount!.raftchat.v1.GetOwnAccountRequest".raftchat.v1.GetOwnAccountResponse_
+BatchGetAccounts$.raftchat.v1.BatchGetAccountsRequest%.raftchat.v1.BatchGetAccountsResponseb
+BatchGetPresences%.raftchat.v1.BatchGetPresencesRequest&.raftchat.v1.BatchGetPresencesResponseV
+\rUpdateAccount!.raftchat.v1.UpdateAccountRequest".raftchat.v1.UpdateAccountResponseS
+\fBlockAccount .raftchat.v1.BlockAccountRequest!.raftchat.v1.BlockAccountResponseh
+ListBlockedAccounts'.raftchat.v1.ListBlockedAccountsRequest(.raftchat.v1.ListBlockedAccountsResponseS
+\fListSessions .raftchat.v1.ListSessionsRequest!.raftchat.v1.ListSessionsResponseV
+\rUpdateSession!.raftchat.v1.UpdateSessionRequest".raftchat.v1.UpdateSessionResponseB$Z"example.com/chat/rpc/chatpb;chatpbbproto3`),[y,q,L,F]);var ie=b(btoa(`
+raftchat/v1/cluster.proto\vraftchat.v1"
+GetStatusRequest"\x87
+GetStatusResponse
+\x07node_id (	
+role (2.raftchat.v1.Role\f
+term (
+	leader_id (	
+\rapplied_index (\r
+ready (\b
+detail\x07 (	$
+\x07servers\b (\v2.raftchat.v1.Server
+
+cluster_id	 (	/
+\vserver_time
+ (\v2.google.protobuf.Timestamp"
+GetSettingsRequest"\xD5
+GetSettingsResponse'
+\bsettings (\v2.raftchat.v1.Settings!
+users_start_conversations (\b
+max_text_bytes (
+max_attachments (
+\fstores_files (\b
+\rhost_accounts (\b
+\fpublic_rooms\x07 (\b"\xD8
+\bSettings.
+\vedit_window (\v2.google.protobuf.Duration0
+\rdelete_window (\v2.google.protobuf.Duration,
+	retention (\v2.google.protobuf.Duration
+guests_allowed (\b\x1B
+registration_closed (\b 
+longer_retention_allowed (\b
+\vquota_bytes\x07 (
+max_file_bytes\b (
+file_quota_bytes	 (
+guest_file_quota_bytes
+ ("C
+Server
+
+id (	
+\x07address (	\r
+voter (\b\r
+alive (\b*w
+Role
+ROLE_UNSPECIFIED\0
+\fROLE_OUTSIDE
+\rROLE_FOLLOWER
+ROLE_CANDIDATE
+\vROLE_LEADER
+\vROLE_FAILED2\xAE
+ClusterServiceJ
+	GetStatus.raftchat.v1.GetStatusRequest.raftchat.v1.GetStatusResponseP
+\vGetSettings.raftchat.v1.GetSettingsRequest .raftchat.v1.GetSettingsResponseB$Z"example.com/chat/rpc/chatpb;chatpbbproto3`),[T,y]);var tn=b(btoa(`
+raftchat/admin/v1/admin.protoraftchat.admin.v1"\xD1
+ManagedAccount%
+\x07account (\v2.raftchat.v1.Account
+\bdisabled (\b
+\fstored_bytes (
+\vquota_bytes (H\0\x88
+
+file_bytes (
+file_quota_bytes (H\x88B
+\f_quota_bytesB
+_file_quota_bytes"\xF7
+\rManagedReport#
+report (\v2.raftchat.v1.Report/
+\vcreate_time (\v2.google.protobuf.Timestamp
+room (\v2.raftchat.v1.Room
+message_deleted (\b0
+\fresolve_time (\v2.google.protobuf.Timestamp
+\bresolver (	
+
+resolution\x07 (	"h
+Sink\f
+name (	&
+lag (\v2.google.protobuf.Duration*
+\x07max_lag (\v2.google.protobuf.Duration"M
+ListAccountsRequest
+\x07pattern (	
+	page_size (
+
+page_token (	"d
+ListAccountsResponse3
+\baccounts (\v2!.raftchat.admin.v1.ManagedAccount
+next_page_token (	"/
+ListLargestAccountsRequest
+	page_size ("R
+\x1BListLargestAccountsResponse3
+\baccounts (\v2!.raftchat.admin.v1.ManagedAccount"\x8B
+CreateAccountRequest
+\foperation_id (	\f
+name (	&
+kind (2.raftchat.v1.AccountKind
+\bpassword (	B\x80
+\boperator (\b"K
+CreateAccountResponse2
+\x07account (\v2!.raftchat.admin.v1.ManagedAccount"\xB5
+UpdateAccountRequest
+\foperation_id (	\f
+user (	&
+kind (2.raftchat.v1.AccountKind
+\bpassword (	B\x80
+\boperator (\bH\0\x88
+\bdisabled (\bH\x88
+\fend_sessions\x07 (\b
+\vquota_bytes\b (H\x88
+file_quota_bytes	 (H\x88B\v
+	_operatorB\v
+	_disabledB
+\f_quota_bytesB
+_file_quota_bytes"K
+UpdateAccountResponse2
+\x07account (\v2!.raftchat.admin.v1.ManagedAccount"1
+CreateTokenRequest\f
+user (	\r
+label (	")
+CreateTokenResponse
+token (	B\x80"I
+DeleteAccountRequest
+\foperation_id (	\f
+user (	\r
+erase (\b"
+DeleteAccountResponse"8
+ReleaseNameRequest
+\foperation_id (	\f
+name (	"
+ReleaseNameResponse"X
+ListRoomsRequest
+\x07pattern (	
+	page_size (
+
+page_token (	\f
+user (	"N
+ListRoomsResponse 
+rooms (\v2.raftchat.v1.Room
+next_page_token (	"s
+ListMembersRequest
+\x07room_id (	
+	page_size (
+
+page_token (	%
+role (2.raftchat.v1.MemberRole"T
+ListMembersResponse$
+\x07members (\v2.raftchat.v1.Member
+next_page_token (	"}
+SetRoleRequest
+\foperation_id (	
+\x07room_id (	\f
+user (	%
+role (2.raftchat.v1.MemberRole
+\x07end_ban (\b"
+SetRoleResponse":
+DeleteRoomRequest
+\foperation_id (	
+\x07room_id (	"
+DeleteRoomResponse"k
+DeleteMessagesRequest
+\foperation_id (	
+\x07room_id (	\f
+seqs (
+erase_deleted_senders (\b"
+DeleteMessagesResponse"M
+ListReportsRequest
+	page_size (
+
+page_token (	
+\bresolved (\b"a
+ListReportsResponse1
+\x07reports (\v2 .raftchat.admin.v1.ManagedReport
+next_page_token (	"S
+ResolveReportRequest
+\foperation_id (	
+	report_id (	
+
+resolution (	"
+ResolveReportResponse"
+GetSettingsRequest"\x86
+GetSettingsResponse'
+\bsettings (\v2.raftchat.v1.Settings0
+\rbackup_window (\v2.google.protobuf.Duration
+\fstores_files (\b"\x8C
+UpdateSettingsRequest
+\foperation_id (	.
+\vedit_window (\v2.google.protobuf.Duration0
+\rdelete_window (\v2.google.protobuf.Duration,
+	retention (\v2.google.protobuf.Duration\x1B
+guests_allowed (\bH\0\x88 
+registration_closed (\bH\x88%
+longer_retention_allowed\x07 (\bH\x88
+\vquota_bytes\b (H\x88\x1B
+max_file_bytes	 (H\x88
+file_quota_bytes
+ (H\x88#
+guest_file_quota_bytes\v (H\x880
+\rbackup_window\f (\v2.google.protobuf.Duration
+confirm_backup_deletion\r (\bB
+_guests_allowedB
+_registration_closedB\x1B
+_longer_retention_allowedB
+\f_quota_bytesB
+_max_file_bytesB
+_file_quota_bytesB
+_guest_file_quota_bytes"s
+UpdateSettingsResponse'
+\bsettings (\v2.raftchat.v1.Settings0
+\rbackup_window (\v2.google.protobuf.Duration"
+ListSinksRequest";
+ListSinksResponse&
+sinks (\v2.raftchat.admin.v1.Sink2\xF6\f
+\fAdminService_
+\fListAccounts&.raftchat.admin.v1.ListAccountsRequest'.raftchat.admin.v1.ListAccountsResponset
+ListLargestAccounts-.raftchat.admin.v1.ListLargestAccountsRequest..raftchat.admin.v1.ListLargestAccountsResponseb
+\rCreateAccount'.raftchat.admin.v1.CreateAccountRequest(.raftchat.admin.v1.CreateAccountResponseb
+\rUpdateAccount'.raftchat.admin.v1.UpdateAccountRequest(.raftchat.admin.v1.UpdateAccountResponse\\
+\vCreateToken%.raftchat.admin.v1.CreateTokenRequest&.raftchat.admin.v1.CreateTokenResponseb
+\rDeleteAccount'.raftchat.admin.v1.DeleteAccountRequest(.raftchat.admin.v1.DeleteAccountResponse\\
+\vReleaseName%.raftchat.admin.v1.ReleaseNameRequest&.raftchat.admin.v1.ReleaseNameResponseV
+	ListRooms#.raftchat.admin.v1.ListRoomsRequest$.raftchat.admin.v1.ListRoomsResponse\\
+\vListMembers%.raftchat.admin.v1.ListMembersRequest&.raftchat.admin.v1.ListMembersResponseP
+\x07SetRole!.raftchat.admin.v1.SetRoleRequest".raftchat.admin.v1.SetRoleResponseY
+
+DeleteRoom$.raftchat.admin.v1.DeleteRoomRequest%.raftchat.admin.v1.DeleteRoomResponsee
+DeleteMessages(.raftchat.admin.v1.DeleteMessagesRequest).raftchat.admin.v1.DeleteMessagesResponse\\
+\vListReports%.raftchat.admin.v1.ListReportsRequest&.raftchat.admin.v1.ListReportsResponseb
+\rResolveReport'.raftchat.admin.v1.ResolveReportRequest(.raftchat.admin.v1.ResolveReportResponse\\
+\vGetSettings%.raftchat.admin.v1.GetSettingsRequest&.raftchat.admin.v1.GetSettingsResponsee
+UpdateSettings(.raftchat.admin.v1.UpdateSettingsRequest).raftchat.admin.v1.UpdateSettingsResponseV
+	ListSinks#.raftchat.admin.v1.ListSinksRequest$.raftchat.admin.v1.ListSinksResponseB&Z$example.com/chat/rpc/adminpb;adminpbbproto3`),[T,y,re,ie,q,L,F]);var G0=x(tn,0);var nn=b(btoa(`
+raftchat/admin/v1/cluster.protoraftchat.admin.v1"\xBA
+\rClusterStatus
+\x07node_id (	
+
+cluster_id (	
+	leader_id (	
+role (2.raftchat.v1.Role\r
+ready (\b
+detail (	\f
+term\x07 (
+committed_index\b (
+\rapplied_index	 (
+verified_index
+ (\r
+level\v (\r
+\rpending_level (\r
+voters\f (
+failures_tolerated\r (*
+\x07servers (\v2.raftchat.admin.v1.Server,
+\bfindings (\v2.raftchat.admin.v1.Finding/
+backup (\v2.raftchat.admin.v1.BackupStatus"\xEF
+\fBackupStatus)
+window (\v2.google.protobuf.Duration&
+age (\v2.google.protobuf.Duration/
+\voldest_time (\v2.google.protobuf.Timestamp
+
+base_bytes (
+\vstate_bytes (2
+read_back_time (\v2.google.protobuf.Timestamp"\xD6
+Server
+
+id (	
+\x07address (	+
+role (2.raftchat.admin.v1.ServerRole\r
+alive (\b
+\x07leaving (\b\v
+lag (6
+last_response_time\x07 (\v2.google.protobuf.Timestamp\f
+zone\b (	
+\x07stopped	 (\b"U
+\x07Finding\f
+code (	
+\x07node_id (	
+\bcritical (\b\f
+text (	\v
+fix (	"b
+Step-
+action (2.raftchat.admin.v1.StepAction
+\x07node_id (	
+failures_tolerated ("
+GetStatusRequest"E
+GetStatusResponse0
+status (\v2 .raftchat.admin.v1.ClusterStatus"
+DiagnoseRequest"D
+DiagnoseResponse0
+status (\v2 .raftchat.admin.v1.ClusterStatus";
+RemoveServersRequest
+\bnode_ids (	
+	plan_only (\b"?
+RemoveServersResponse&
+steps (\v2.raftchat.admin.v1.Step"&
+KeepServersRequest
+\bnode_ids (	"
+KeepServersResponse",
+TransferLeadershipRequest
+\x07node_id (	"
+TransferLeadershipResponse""
+RaiseLevelRequest\r
+level (\r"
+RaiseLevelResponse*r
+
+ServerRole\x1B
+SERVER_ROLE_UNSPECIFIED\0
+SERVER_ROLE_VOTER
+SERVER_ROLE_STANDBY
+SERVER_ROLE_REPLICA*\xA5
+
+StepAction\x1B
+STEP_ACTION_UNSPECIFIED\0
+STEP_ACTION_BECOME_VOTER
+STEP_ACTION_BECOME_STANDBY
+STEP_ACTION_BECOME_LEADER
+STEP_ACTION_LEAVE_CLUSTER2\xCD
+ClusterServiceV
+	GetStatus#.raftchat.admin.v1.GetStatusRequest$.raftchat.admin.v1.GetStatusResponseS
+\bDiagnose".raftchat.admin.v1.DiagnoseRequest#.raftchat.admin.v1.DiagnoseResponseb
+\rRemoveServers'.raftchat.admin.v1.RemoveServersRequest(.raftchat.admin.v1.RemoveServersResponse\\
+\vKeepServers%.raftchat.admin.v1.KeepServersRequest&.raftchat.admin.v1.KeepServersResponseq
+TransferLeadership,.raftchat.admin.v1.TransferLeadershipRequest-.raftchat.admin.v1.TransferLeadershipResponseY
+
+RaiseLevel$.raftchat.admin.v1.RaiseLevelRequest%.raftchat.admin.v1.RaiseLevelResponseB&Z$example.com/chat/rpc/adminpb;adminpbbproto3`),[T,y,ie]);var D0=x(nn,0);var un=b(btoa(`
+raftchat/admin/v1/host.protoraftchat.admin.v1"}
+EnsureUserRequest
+\foperation_id (	\f
+user (	
+\fdisplay_name (	
+
+avatar_uri (	
+data (	H\0\x88B\x07
+_data"
+EnsureUserResponse"\x9F
+EnsureRoomRequest
+\foperation_id (	\v
+key (	
+\fdisplay_name (	H\0\x88
+data (	H\x88!
+rules (\v2.raftchat.v1.Rules
+\x07members (	
+unread\x07 (
+\rremove_others\b (\b
+topic	 (	H\x88
+
+avatar_uri
+ (	H\x88B
+\r_display_nameB\x07
+_dataB\b
+_topicB\r
+\v_avatar_uri"5
+EnsureRoomResponse
+room (\v2.raftchat.v1.Room"
+FindRoomRequest\v
+key (	"3
+FindRoomResponse
+room (\v2.raftchat.v1.Room"N
+RemoveMembersRequest
+\foperation_id (	
+\x07room_id (	
+\x07members (	"
+RemoveMembersResponse"^
+\vPostRequest
+\foperation_id (	)
+\x07message (\v2.raftchat.v1.SendRequest
+sender (	"5
+\fPostResponse%
+\x07receipt (\v2.raftchat.v1.Receipt"\\
+AppendPostRequest
+\foperation_id (	1
+append (\v2!.raftchat.v1.AppendMessageRequest"
+AppendPostResponse"\\
+UpdatePostRequest
+\foperation_id (	1
+update (\v2!.raftchat.v1.UpdateMessageRequest"
+UpdatePostResponse"F
+ReadMessagesRequest/
+query (\v2 .raftchat.v1.ListMessagesRequest"G
+ReadMessagesResponse/
+page (\v2!.raftchat.v1.ListMessagesResponse".
+ReadFileRequest\v
+uri (	
+offset ("M
+ReadFileResponse+
+
+attachment (\v2.raftchat.v1.Attachment\f
+data (\f"\xA3
+ImportMessagesRequest
+\x07room_id (	
+\broom_key
+ (	
+	room_name (	
+	source_id\f (	
+public\r (\b
+\fdirect_users (	
+\fdisplay_name (	\r
+topic (	
+\x07members (	
+\rother_members (	4
+\bmessages\x07 (\v2".raftchat.admin.v1.ImportedMessageQ
+\rdisplay_names\b (\v2:.raftchat.admin.v1.ImportMessagesRequest.DisplayNamesEntry
+\rvalidate_only	 (\b
+confirmed_users\v (	T
+user_source_ids (\v2;.raftchat.admin.v1.ImportMessagesRequest.UserSourceIdsEntry7
+\x07details (\v2&.raftchat.admin.v1.ImportedRoomDetails:
+\vmemberships (\v2%.raftchat.admin.v1.ImportedMembership.
+users (\v2.raftchat.admin.v1.ImportedUser/
+\vexport_time (\v2.google.protobuf.Timestamp3
+DisplayNamesEntry\v
+key (	\r
+value (	:84
+UserSourceIdsEntry\v
+key (	\r
+value (	:8"\xA5
+ImportedRoomDetails!
+rules (\v2.raftchat.v1.Rules
+
+avatar_uri (	
+avatar_from_host (\b\f
+data (	/
+\vcreate_time (\v2.google.protobuf.Timestamp"\xE8
+ImportedMembership\f
+user (	%
+role (2.raftchat.v1.MemberRole.
+\rrestricted_by (2.raftchat.v1.MemberRole
+\x07inviter (	
+\vthread_root (	
+\rfirst_visible (	6
+first_visible_time\x07 (\v2.google.protobuf.Timestamp
+\ffirst_unread\b (	@
+notification_settings	 (\v2!.raftchat.v1.NotificationSettings
+\barchived
+ (\b
+hidden\v (	"\x97
+\fImportedUser\f
+name (	
+	source_id (	
+\x07deleted (\b&
+kind (2.raftchat.v1.AccountKind
+\bhost_bot (\b
+\bdisabled (\b
+\fdisplay_name\x07 (	
+display_name_from_host\b (\b
+
+avatar_uri	 (	
+avatar_from_host
+ (\b\f
+data\v (	%
+\x07privacy\f (\v2.raftchat.v1.Privacy/
+\vcreate_time\r (\v2.google.protobuf.Timestamp.
+
+login_time (\v2.google.protobuf.Timestamp
+\x07blocked (	"\xF1
+ImportedMessage
+
+id (	
+sender (	/
+\vcreate_time (\v2.google.protobuf.Timestamp/
+\vupdate_time (\v2.google.protobuf.Timestamp
+\breply_to (	
+\vthread_root (	6
+	reactions\x07 (\v2#.raftchat.admin.v1.ImportedReaction\f
+text\b (	
+\bmentions	 (	,
+\vattachments
+ (\v2.raftchat.v1.Attachment\f
+data\v (	\f
+type\f (	
+pinned\r (\b
+system (\b
+mentions_everyone (\b
+silent (\b
+\x07choices (	
+	requester (	
+shows_requester (\b
+\x07deleted (\b".
+ImportedReaction\v
+key (	\r
+users (	"\x9F
+ImportMessagesResponse
+\x07room_id (	\r
+added (
+\bexisting (,
+notes (\v2.raftchat.admin.v1.ImportNote
+\vnew_indexes (
+\bnew_room (\b"Z
+
+ImportNote\r
+index (/
+kind (2!.raftchat.admin.v1.ImportNoteKind\f
+text (	"z
+ImportFileRequest
+	upload_id (	
+offset (\f
+data (\f\f
+name (	
+
+size_bytes (
+
+media_type (	"T
+ImportFileResponse
+	upload_id (	+
+
+attachment (\v2.raftchat.v1.Attachment":
+ExportRoomsRequest
+\broom_ids (	
+
+page_token (	"b
+ExportRoomsResponse2
+\x07records (\v2!.raftchat.admin.v1.ExportedRecord
+next_page_token (	"\xC6
+ExportedRecord8
+room (\v2(.raftchat.admin.v1.ImportMessagesRequestH\05
+\x07message (\v2".raftchat.admin.v1.ImportedMessageH\0;
+
+membership (\v2%.raftchat.admin.v1.ImportedMembershipH\0B
+kind"#
+ExportUsersRequest\r
+names (	"E
+ExportUsersResponse.
+users (\v2.raftchat.admin.v1.ImportedUser*\x8B
+ImportNoteKind 
+IMPORT_NOTE_KIND_UNSPECIFIED\0
+IMPORT_NOTE_KIND_CLEANED
+IMPORT_NOTE_KIND_EMPTY
+IMPORT_NOTE_KIND_REJECTED2\xAF	
+\vHostServiceY
+
+EnsureUser$.raftchat.admin.v1.EnsureUserRequest%.raftchat.admin.v1.EnsureUserResponseY
+
+EnsureRoom$.raftchat.admin.v1.EnsureRoomRequest%.raftchat.admin.v1.EnsureRoomResponseS
+\bFindRoom".raftchat.admin.v1.FindRoomRequest#.raftchat.admin.v1.FindRoomResponseb
+\rRemoveMembers'.raftchat.admin.v1.RemoveMembersRequest(.raftchat.admin.v1.RemoveMembersResponseG
+Post.raftchat.admin.v1.PostRequest.raftchat.admin.v1.PostResponseY
+
+AppendPost$.raftchat.admin.v1.AppendPostRequest%.raftchat.admin.v1.AppendPostResponseY
+
+UpdatePost$.raftchat.admin.v1.UpdatePostRequest%.raftchat.admin.v1.UpdatePostResponse_
+\fReadMessages&.raftchat.admin.v1.ReadMessagesRequest'.raftchat.admin.v1.ReadMessagesResponseS
+\bReadFile".raftchat.admin.v1.ReadFileRequest#.raftchat.admin.v1.ReadFileResponsee
+ImportMessages(.raftchat.admin.v1.ImportMessagesRequest).raftchat.admin.v1.ImportMessagesResponseY
+
+ImportFile$.raftchat.admin.v1.ImportFileRequest%.raftchat.admin.v1.ImportFileResponse\\
+\vExportRooms%.raftchat.admin.v1.ExportRoomsRequest&.raftchat.admin.v1.ExportRoomsResponse\\
+\vExportUsers%.raftchat.admin.v1.ExportUsersRequest&.raftchat.admin.v1.ExportUsersResponseB&Z$example.com/chat/rpc/adminpb;adminpbbproto3`),[y,re,q,L,F]);var O0=x(un,0);function Vs(e){let{getStatus:t,diagnose:u}=J(D0,e.transport);return{...J(G0,e.transport),getStatus:t,diagnose:u}}var Ys=e=>J(O0,e.transport);export{Vs as createAdminClient,Ys as createHostClient};
