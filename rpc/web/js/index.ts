@@ -24,6 +24,7 @@ export {
   compareRooms,
   isFollowed,
   threadKey,
+  type MirroredMessage,
   type MirroredRoom,
   type OutgoingFile,
   type OutgoingMessage,

@@ -10,5 +10,5 @@
   temml: MIT
 */
 import "./client.js";
-import "./ui/chunk-JIK2OX2S.js";
-export * from "./ui/index-KBOB6NKM.js";
+import "./ui/chunk-XI7ZVPW3.js";
+export * from "./ui/index-OAQP3SWB.js";

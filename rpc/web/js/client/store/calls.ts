@@ -2,9 +2,19 @@ import type { Client } from "../api/client.ts";
 import { Order, type Message } from "../../gen/raftchat/v1/message_pb.ts";
 import type { Room } from "../../gen/raftchat/v1/room_pb.ts";
 import { toTarget } from "./mirroredroom.ts";
+import { countOmitted } from "./runs.ts";
 
 const pageSize = 500;
 const batchSize = 50; // limit of BatchGetMessages
+
+/**
+ * Events wait while the mirror reads. So a read ends early after this many
+ * messages in runs, and the next read continues there.
+ */
+const maxOmitted = 5000;
+
+/** SeqRange has the bounds of a read, which are exclusive. */
+export type SeqRange = { beforeSeq?: bigint; afterSeq?: bigint };
 
 /**
  * listThreads returns the threads that the user follows in a room. If roomId is
@@ -23,28 +33,37 @@ export async function listThreads(client: Client, roomId: string): Promise<Room[
 
 /**
  * listMessages returns at most limit messages in a range of a room or thread:
- * the newest ones, or the oldest ones if the range has afterSeq. In the result,
- * isAll is true if the range has no further messages.
+ * the newest ones, or the oldest ones if the range has afterSeq. The result is
+ * sorted oldest first, and isAll is true if the range has no further messages.
+ * Messages that collapse omits do not count towards the limit.
  */
 export async function listMessages(
   client: Client,
   key: string,
   limit: number,
-  range: { beforeSeq?: bigint; afterSeq?: bigint },
+  range: SeqRange,
+  collapse = (messages: readonly Message[]) => messages,
 ) {
-  const order = range.afterSeq === undefined ? Order.NEWEST_FIRST : Order.OLDEST_FIRST;
+  const isBackward = range.afterSeq === undefined;
+  const order = isBackward ? Order.NEWEST_FIRST : Order.OLDEST_FIRST;
   const request = { ...range, order, target: toTarget(key), pageToken: "" };
 
-  const messages: Message[] = [];
+  let messages: readonly Message[] = [];
+  let omitted = 0;
   do {
-    const page = await client.messages.listMessages({
-      ...request,
-      pageSize: Math.min(pageSize, limit - messages.length),
-    });
-    messages.push(...page.messages);
+    // A long run is likely to go on, so the pages grow with it.
+    const wanted = limit - messages.length + omitted * 10;
+    const page = await client.messages.listMessages({ ...request, pageSize: Math.min(pageSize, wanted) });
     request.pageToken = page.nextPageToken;
-  } while (request.pageToken && messages.length < limit);
-  return { messages, isAll: !request.pageToken };
+
+    messages = collapse(isBackward ? [...page.messages.reverse(), ...messages] : [...messages, ...page.messages]);
+    omitted = countOmitted(messages);
+  } while (request.pageToken && messages.length < limit && omitted < maxOmitted);
+
+  return {
+    messages: isBackward ? messages.slice(-limit) : messages.slice(0, limit),
+    isAll: !request.pageToken && messages.length <= limit,
+  };
 }
 
 /**

@@ -1,10 +1,11 @@
 import type { Client } from "../api/client.ts";
 import { StreamState, type Message } from "../../gen/raftchat/v1/message_pb.ts";
-import { getMessages, listMessages } from "./calls.ts";
+import { getMessages, listMessages, type SeqRange } from "./calls.ts";
 import { awaitsMessages, hasEvents, namedUsers, quotedSeqs, type MirroredRoom } from "./mirroredroom.ts";
 import type { Outbox } from "./outbox.ts";
 import type { Pacer } from "./pacer.ts";
 import type { RoomStore } from "./roomstore.ts";
+import { countOmitted } from "./runs.ts";
 import type { TaskQueue } from "./tasks.ts";
 import { contains, keepNewest, keepOldest, maxWindowSize, windowSize, withMessages } from "./window.ts";
 import type { MessageWindow } from "./window.ts";
@@ -39,7 +40,7 @@ export class MessageLoader {
   loadEarlier(key: string): Promise<void> {
     return this.#moveOnce("earlier", key, async ({ key, messages, complete }) => {
       if (complete) return;
-      const page = await listMessages(this.#client, key, this.#recent, { beforeSeq: messages[0]?.seq });
+      const page = await this.#list(key, this.#recent, { beforeSeq: messages[0]?.seq });
 
       // During the call, the window may have gained a sent message. It may also
       // have lost its oldest ones, and the page would then leave a gap.
@@ -63,8 +64,8 @@ export class MessageLoader {
       if (contains(r, seq)) return;
       return this.#read(r.key, async () => {
         const [before, after] = await Promise.all([
-          listMessages(this.#client, r.key, this.#recent, { beforeSeq: seq || 1n }),
-          listMessages(this.#client, r.key, this.#recent, { afterSeq: seq && seq - 1n }),
+          this.#list(r.key, this.#recent, { beforeSeq: seq || 1n }),
+          this.#list(r.key, this.#recent, { afterSeq: seq && seq - 1n }),
         ]);
         const window = { messages: before.messages, complete: before.isAll, current: after.isAll };
         return withMessages(window, after.messages);
@@ -128,7 +129,7 @@ export class MessageLoader {
   async reloadWindow(key: string) {
     const { room, messages: old, current } = this.#store.require(key);
     const first = old[0]?.seq ?? room.lastSeq;
-    const span = this.#store.opened.has(key) ? Number(room.lastSeq - first) + 1 : 0;
+    const span = this.#store.opened.has(key) ? Number(room.lastSeq - first) + 1 - countOmitted(old) : 0;
     const window =
       current && span <= maxWindowSize
         ? await this.#readNewest(key, Math.max(span, this.#recent))
@@ -212,7 +213,7 @@ export class MessageLoader {
 
   #readNewest(key: string, limit: number): Promise<MessageWindow> {
     return this.#read(key, async () => {
-      const { messages, isAll } = await listMessages(this.#client, key, limit, {});
+      const { messages, isAll } = await this.#list(key, limit, {});
       return withMessages({ messages: [], complete: isAll, current: true }, messages);
     });
   }
@@ -220,7 +221,7 @@ export class MessageLoader {
   /** #readAfter returns a window with the messages that follow a number. */
   #readAfter(key: string, window: MessageWindow, afterSeq: bigint, limit = this.#recent): Promise<MessageWindow> {
     return this.#read(key, async () => {
-      const { messages, isAll } = await listMessages(this.#client, key, limit, { afterSeq });
+      const { messages, isAll } = await this.#list(key, limit, { afterSeq });
       return { ...withMessages(window, messages), current: isAll };
     });
   }
@@ -236,5 +237,9 @@ export class MessageLoader {
     const last = this.#store.get(key)?.last;
     const isMissing = last && last !== before && window.current && last.seq > (window.messages.at(-1)?.seq ?? 0n);
     return isMissing ? withMessages(window, [last]) : window;
+  }
+
+  #list(key: string, limit: number, range: SeqRange) {
+    return listMessages(this.#client, key, limit, range, this.#store.collapse);
   }
 }

@@ -72,6 +72,14 @@ export interface MirrorOptions {
    * content until the message has left MirroredRoom.outgoing.
    */
   upload?: UploadFunction;
+
+  /**
+   * Whether windows collapse runs of deleted messages, as the web components
+   * need it. Other programs rely on windows that have each message.
+   *
+   * @internal
+   */
+  collapsesRuns?: boolean;
 }
 
 /**
@@ -169,7 +177,7 @@ export class Mirror {
       signal,
       onChange: (key, sent) => this.#roomEvents.updateOutgoing(key, sent),
     });
-    this.#store = new RoomStore(o.user, this.#outbox, (messages) => this.addProfiles(messages));
+    this.#store = new RoomStore(o.user, this.#outbox, (messages) => this.addProfiles(messages), o.collapsesRuns);
     this.#pacer = new Pacer((key) => this.isLarge(key), signal);
 
     this.#ownMarkers = new OwnMarkers(client, this.#store, this.#pacer, this.#transport.visibility, signal);

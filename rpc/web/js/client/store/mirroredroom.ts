@@ -43,8 +43,11 @@ export interface MirroredRoom {
    * A window of at most 300 consecutive messages that the user can read, oldest
    * first. At first it has only the last message. Mirror.loadEarlier and the
    * methods beside it move the window.
+   *
+   * The mirror of the web components omits the middle of each run of deleted
+   * messages; see {@link MirroredMessage.deletedRun}.
    */
-  readonly messages: readonly Message[];
+  readonly messages: readonly MirroredMessage[];
 
   /**
    * Whether {@link messages} includes the oldest message that the user can
@@ -81,6 +84,16 @@ export interface MirroredRoom {
    * Mirror.watch. Threads and rooms of more than 100 members have no markers.
    */
   readonly readMarkers: ReadonlyMap<string, bigint>;
+}
+
+/** MirroredMessage is a message in the window of a {@link MirroredRoom}. */
+export interface MirroredMessage extends Message {
+  /**
+   * The run of two or more deleted messages that ends with this message. The
+   * window has only the first and the last message of the run, and count includes
+   * both. Only the mirror of the web components sets this field.
+   */
+  readonly deletedRun?: { readonly firstSeq: bigint; readonly count: number };
 }
 
 /**
@@ -184,7 +197,8 @@ export function initialMessages(
  * exist yet.
  */
 export function createThread(parent: MirroredRoom, seq: bigint): MirroredRoom {
-  const root = parent.messages.find((m) => m.seq === seq);
+  // The end of a run stands for many messages, so such a root is read again.
+  const root = parent.messages.find((m) => m.seq === seq && !m.deletedRun);
   const room = create(RoomSchema, {
     id: root?.threadId,
     kind: RoomKind.THREAD,
@@ -318,12 +332,17 @@ export function quotedSeqs(messages: readonly Message[]): Set<bigint> {
 
 /**
  * keepQuoted returns MirroredRoom.quoted for other messages. A quoted message
- * that leaves the window stays known, and all others are forgotten.
+ * that leaves the window stays known, and all others are forgotten. uncollapsed
+ * has the same messages, and those that have just become part of a run.
  */
-export function keepQuoted(old: MirroredRoom, messages: readonly Message[]): MirroredRoom["quoted"] {
+export function keepQuoted(
+  old: MirroredRoom,
+  messages: readonly Message[],
+  uncollapsed: readonly Message[],
+): MirroredRoom["quoted"] {
   const quoted = new Map<bigint, Message | undefined>();
   for (const seq of quotedSeqs(messages)) {
-    const dropped = seq < messages[0].seq && old.messages.find((m) => m.seq === seq);
+    const dropped = (seq < messages[0].seq ? old.messages : uncollapsed).find((m) => m.seq === seq);
     if (dropped || old.quoted.has(seq)) quoted.set(seq, dropped || old.quoted.get(seq));
   }
   return quoted;

@@ -27,6 +27,7 @@ import type { Outbox } from "./outbox.ts";
 import type { ProfileCache } from "./profiles.ts";
 import type { RoomLoader } from "./roomloader.ts";
 import type { RoomStore } from "./roomstore.ts";
+import { isInRun } from "./runs.ts";
 import type { TypingTracker } from "./typing.ts";
 
 interface RoomEventsOptions {
@@ -166,6 +167,8 @@ export class RoomEvents {
     const isOpen = m.streamState === StreamState.OPEN && !m.deleteTime;
     this.#store.changeMessage(m, ({ text }) => (isOpen && text.startsWith(m.text) ? { ...m, text } : m));
 
+    // A reply splits the run of its root, and only a read can count the parts.
+    if (m.deleteTime && m.threadReplies && isInRun(r.messages, m.seq)) this.#rooms.reloadPaced(m.roomId, true);
     if (mayChangeCounts(r.room, m, this.#store.user, reactions?.user)) this.#rooms.reloadPaced(m.roomId);
   }
 
@@ -185,8 +188,11 @@ export class RoomEvents {
   }
 
   #hideMessages({ roomId, seqs }: MessagesHidden) {
+    const messages = this.#store.get(roomId)?.messages ?? [];
+    const shortensRun = seqs.some((seq) => isInRun(messages, seq));
+
     this.#dropMessages(roomId, (seq) => seqs.includes(seq));
-    this.#rooms.reload(roomId);
+    this.#rooms.reload(roomId, shortensRun);
   }
 
   /** #dropMessages removes the messages that the user can no longer read. */

@@ -15,10 +15,12 @@ import {
   roomKey,
   threadKey,
   withPendingMarker,
+  type MirroredMessage,
   type MirroredRoom,
   type OutgoingMessage,
 } from "./mirroredroom.ts";
 import type { Outbox } from "./outbox.ts";
+import { collapseRuns } from "./runs.ts";
 
 /**
  * RoomStore holds the rooms and threads of a Mirror by MirroredRoom.key, and
@@ -42,6 +44,9 @@ export class RoomStore {
    */
   readonly markers = new Map<string, bigint>();
 
+  /** collapse returns consecutive messages in the form that a window holds. */
+  readonly collapse: (messages: readonly MirroredMessage[]) => readonly MirroredMessage[];
+
   #rooms = new Map<string, MirroredRoom>();
   #threadKeys = new Map<string, string>(); // by Room.id
   #lost = new Set<string>(); // the keys of removed rooms with outgoing messages
@@ -51,8 +56,9 @@ export class RoomStore {
   #onMessages: (messages: Message[]) => void;
 
   /** onMessages receives the messages of a room after each of its changes. */
-  constructor(user: string, outbox: Outbox, onMessages: (messages: Message[]) => void) {
+  constructor(user: string, outbox: Outbox, onMessages: (messages: Message[]) => void, collapsesRuns = false) {
     this.user = user;
+    this.collapse = collapsesRuns ? collapseRuns : (messages) => messages;
     this.#outbox = outbox;
     this.#onMessages = onMessages;
   }
@@ -172,7 +178,18 @@ export class RoomStore {
     // An empty window has no place from which a reader could move on.
     if (!next.current && !next.messages.length)
       Object.assign(next, initialMessages({ ...next.room, lastMessage: next.last }));
-    if (change.messages && !change.quoted) next.quoted = keepQuoted(r, next.messages);
+
+    // A run whose first message has left the window has to be counted again.
+    if (next.messages[0]?.deletedRun) {
+      const [end, ...later] = next.messages;
+      next.messages = [{ ...end, deletedRun: undefined }, ...later];
+      next.complete = false;
+    }
+
+    if (change.messages) {
+      next.messages = this.collapse(next.messages);
+      next.quoted = change.quoted ?? keepQuoted(r, next.messages, change.messages);
+    }
     if (next.current) next.last = next.messages.at(-1);
 
     this.#set(next);
@@ -188,9 +205,11 @@ export class RoomStore {
     const r = this.get(roomId);
     const quoted = r?.quoted.get(seq);
     const root = this.get(threadKey(id))?.root;
+    const changeInWindow = (m: MirroredMessage) =>
+      m.deletedRun ? { ...change(m), deletedRun: m.deletedRun } : change(m);
 
     if (r?.messages.some((m) => m.seq === seq))
-      this.update(roomId, { messages: r.messages.map((m) => (m.seq === seq ? change(m) : m)) });
+      this.update(roomId, { messages: r.messages.map((m) => (m.seq === seq ? changeInWindow(m) : m)) });
     else if (quoted) this.update(roomId, { quoted: new Map(r!.quoted).set(seq, change(quoted)) });
     if (r?.last?.seq === seq) this.update(roomId, { last: change(r.last) });
     if (root) this.update(threadKey(id), { root: change(root) });

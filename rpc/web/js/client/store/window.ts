@@ -7,6 +7,7 @@
  */
 import type { Message } from "../../gen/raftchat/v1/message_pb.ts";
 import type { MirroredRoom } from "./mirroredroom.ts";
+import { isInRun } from "./runs.ts";
 
 /** The number of messages that a window keeps when the reader moves it. */
 export const windowSize = 200;
@@ -27,11 +28,12 @@ export const keepOldest = ({ messages, complete, current }: MessageWindow, n: nu
 
 /**
  * withMessages adds messages that adjoin or overlap a window. A message in
- * added replaces an older version of itself.
+ * added replaces an older version of itself, unless a run has counted it already.
  */
 export function withMessages({ messages, complete, current }: MessageWindow, added: readonly Message[]): MessageWindow {
-  const all = new Map([...messages, ...added].map((m) => [m.seq, m]));
-  return { messages: [...all.values()].sort((a, b) => (a.seq < b.seq ? -1 : 1)), complete, current };
+  const all = [...messages, ...added.filter((m) => !isInRun(messages, m.seq))];
+  const bySeq = new Map(all.map((m) => [m.seq, m]));
+  return { messages: [...bySeq.values()].sort((a, b) => (a.seq < b.seq ? -1 : 1)), complete, current };
 }
 
 /** contains reports whether a sequence number lies within a window. */

@@ -1,4 +1,4 @@
-import { cleanText, type Message, type OutgoingMessage } from "chat-client";
+import { cleanText, type Message, type MirroredMessage, type OutgoingMessage } from "chat-client";
 import { html, nothing } from "lit";
 import { live } from "lit/directives/live.js";
 import { mayEdit, offers, type ComposerElement } from "../message/actions.ts";
@@ -16,6 +16,7 @@ import { withoutLinkPreview } from "../media/linkpreview.ts";
 import { t } from "../core/locale.ts";
 import { summarize } from "../message/message.ts";
 import { displayName, hasID, isolate, listNames, nameText, senderName } from "../core/person.ts";
+import { covers } from "../message/rows.ts";
 import { showProgress } from "../widgets/progress.ts";
 import { addressee, isDirect, maySend, parentRoom } from "../core/room.ts";
 import { excess, pause, saveEdit, send, trim } from "./sending.ts";
@@ -166,9 +167,9 @@ export class Composer extends ChatElement implements ComposerElement {
     return !(edit && this.#isSaving);
   }
 
-  #find(seq: number): Message | undefined {
+  #find(seq: number): MirroredMessage | undefined {
     const mirrored = session.mirror.get(this.key);
-    const isIt = (m?: Message) => Number(m?.seq) === seq && m?.roomId === mirrored?.room.id;
+    const isIt = (m?: Message) => covers(m, BigInt(seq)) && m?.roomId === mirrored?.room.id;
     return mirrored?.messages.find(isIt) ?? [this.#quoted].find(isIt);
   }
 
@@ -258,7 +259,7 @@ export class Composer extends ChatElement implements ComposerElement {
     if (!replyTo) return nothing;
 
     const m = this.#find(replyTo);
-    const title = m ? t("replyingTo", { name: senderName(m) }) : t("replyingToEarlier");
+    const title = m && !m.deletedRun ? t("replyingTo", { name: senderName(m) }) : t("replyingToEarlier");
     return renderBar("reply", title, m ? summarize(m) : "", t("cancel"), cancel);
   }
 

@@ -7,6 +7,14 @@ const topMargin = 24;
 /** Margin is the place of a row in the view, in pixels from its top. */
 export type Margin = number | "center";
 
+interface ScrollerOptions {
+  /** onChange is called after each movement and each change of the layout. */
+  onChange(): void;
+
+  /** findSuccessor returns the row that has replaced a removed row, if any. */
+  findSuccessor(row?: HTMLElement): HTMLElement | undefined;
+}
+
 /**
  * Scroller keeps the rows that a reader sees in their place while the list or
  * the space for it changes. A reader who is at the end stays at the end.
@@ -28,7 +36,7 @@ export class Scroller {
 
   #view: HTMLElement;
   #list: HTMLElement;
-  #onChange: () => void;
+  #options: ScrollerOptions;
 
   /**
    * A list can be too short for a moment, while its new rows are still empty. A
@@ -48,14 +56,11 @@ export class Scroller {
   /** The position that {@link moveTo} has asked for. */
   #goal?: () => number;
 
-  /**
-   * view is the element that scrolls. Its first child contains list.
-   * onChange is called after each movement and each change of the layout.
-   */
-  constructor(view: HTMLElement, list: HTMLElement, onChange: () => void) {
+  /** view is the element that scrolls. Its first child contains list. */
+  constructor(view: HTMLElement, list: HTMLElement, options: ScrollerOptions) {
     this.#view = view;
     this.#list = list;
-    this.#onChange = onChange;
+    this.#options = options;
     view.append(this.#strut);
 
     const onScroll = () => {
@@ -117,7 +122,7 @@ export class Scroller {
     this.#max = max;
     this.isAtEnd = this.hasEnd && this.#top >= max - endDistance;
     this.#findAnchors();
-    this.#onChange();
+    this.#options.onChange();
   }
 
   /** #findTop adds the changes of the layout to the position of the reader. */
@@ -126,7 +131,10 @@ export class Scroller {
     if (staysAtEnd) return max === this.#max ? top : max;
 
     const anchor = this.#anchors.find(([e]) => e.isConnected);
-    return anchor ? top + this.#offset(anchor[0]) - anchor[1] : top;
+    if (anchor) return top + this.#offset(anchor[0]) - anchor[1];
+
+    const successor = this.#options.findSuccessor(this.visible[0]);
+    return successor ? this.#offset(successor) - topMargin : top;
   }
 
   #findAnchors() {

@@ -19,7 +19,7 @@ import { messageStyles, renderRow } from "../message/message.ts";
 import { listNames, nameText } from "../core/person.ts";
 import { isDirect, maySend, partnerOf, renderSign, title } from "../core/room.ts";
 import { mayInvite } from "../rooms/roomlist.ts";
-import { lateTime, listRows } from "../message/rows.ts";
+import { covers, lateTime, listRows } from "../message/rows.ts";
 import { PictureQueue } from "./pictures.ts";
 import { positionsOf, type Position } from "./positions.ts";
 import { Scroller, type Margin } from "./scroller.ts";
@@ -180,6 +180,7 @@ export class Timeline extends ChatElement {
   #isOpening = true;
   #distance: "none" | "short" | "long" = "none"; // from the end
   #hadFocus = false; // before the update
+  #rowWithFocus?: HTMLElement | null; // before the update
   #isLoading = false;
   #failure?: { error: unknown; retry: () => void };
   #hovered?: string; // Row.id
@@ -250,7 +251,7 @@ export class Timeline extends ChatElement {
     leaders.set(this.key, this);
     this.#hasSkipped = seq > (this.#room?.room.readSeq ?? seq);
     const row = await this.#moveTo(seq, "center");
-    if (row?.dataset.id !== `${seq}`) return;
+    if (!row || row !== this.#findRow(seq)) return;
 
     row.focus({ preventScroll: true });
     await this.updateComplete;
@@ -305,13 +306,25 @@ export class Timeline extends ChatElement {
 
     this.#move = undefined;
     const found = seq && this.#room?.messages.find((m) => m.seq >= seq);
-    const row = found ? (this.querySelector<HTMLElement>(`.row[data-id="${found.seq}"]`) ?? undefined) : undefined;
+    const row = found ? this.#findRow(found.seq) : undefined;
     this.#scroller.moveTo(row, margin);
     return row;
   }
 
+  /** #findRow returns the row of a message, which may be that of its run. */
+  #findRow(seq: bigint): HTMLElement | undefined {
+    const m = this.#room?.messages.findLast((m) => covers(m, seq));
+    return this.querySelector<HTMLElement>(`.row[data-id="${m?.seq}"]`) ?? undefined;
+  }
+
+  /** #findSuccessor returns the row of the run that has absorbed a row. */
+  #findSuccessor(row?: HTMLElement | null): HTMLElement | undefined {
+    return row && !row.isConnected && isMessage(row) ? this.#findRow(seqOf(row)) : undefined;
+  }
+
   protected willUpdate() {
     this.#hadFocus = this.matches(":focus-within");
+    this.#rowWithFocus = this.querySelector<HTMLElement>(".rows > .row:focus-within");
     const isLost = session.mirror.state === "lost";
     if (this.#wasLost && !isLost) this.#failure?.retry();
     this.#wasLost = isLost;
@@ -413,13 +426,17 @@ export class Timeline extends ChatElement {
     const view = this.querySelector<HTMLElement>(".scroll");
     if (!r || !view || !this.isConnected) return;
 
-    this.#scroller ??= new Scroller(view, view.querySelector(".rows")!, () => this.#look());
+    this.#scroller ??= new Scroller(view, view.querySelector(".rows")!, {
+      onChange: () => this.#look(),
+      findSuccessor: (row) => this.#findSuccessor(row),
+    });
     removeStrayMarkers(view.querySelector(".rows")!);
     this.#scroller.hasEnd = r.current;
     this.#scroller.check();
 
     // A row or a button that disappears must not take the focus with it.
-    if (this.#hadFocus && !this.matches(":focus-within")) view.focus({ preventScroll: true });
+    const hasLostFocus = this.#hadFocus && !this.matches(":focus-within");
+    if (hasLostFocus) (this.#findSuccessor(this.#rowWithFocus) ?? view).focus({ preventScroll: true });
 
     clearTimeout(this.#lateTimer);
     if (r.outgoing.some((o) => !o.error)) this.#lateTimer = setTimeout(() => this.requestUpdate(), lateTime);
@@ -466,9 +483,11 @@ export class Timeline extends ChatElement {
     const last = rows.findLast((row) => this.#sight.sees(row));
     if (!last) return;
 
-    if (seqOf(rows[0]) <= room.readSeq + 1n) this.#hasSkipped = false;
+    const next = room.readSeq + 1n;
+    const isPastUnread = seqOf(rows[0]) > next && rows[0] !== this.#findRow(next);
+    if (!isPastUnread) this.#hasSkipped = false;
     // The jump of another timeline skips messages in this one, too.
-    if (!this.#leads && seqOf(rows[0]) > room.readSeq + 1n) this.#hasSkipped = true;
+    if (!this.#leads && isPastUnread) this.#hasSkipped = true;
     const seesEnd = isAtEnd && last === rows.at(-1);
     if (seesEnd || !this.#hasSkipped) session.mirror.markRead(this.key, seqOf(last));
   }

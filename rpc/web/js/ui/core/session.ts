@@ -479,7 +479,7 @@ class Session {
     const files = new LocalFiles(user, this.storage, signal);
     this.files = files;
 
-    const mirror = new Mirror(this.client, { user, storage: this.storage, upload: this.upload });
+    const mirror = new Mirror(this.client, { user, storage: this.storage, upload: this.upload, collapsesRuns: true });
     const limiter = new DrawLimiter(mirror, this.notify);
     let cluster: string | undefined;
     let isAccepted = false;

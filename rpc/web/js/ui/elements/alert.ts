@@ -12,6 +12,7 @@ import { isPushOn } from "../core/push.ts";
 import { isDirect, parentRoom, partnerOf, title } from "../core/room.ts";
 import { session, sleep } from "../core/session.ts";
 import { summarize } from "../message/message.ts";
+import { covers } from "../message/rows.ts";
 import { findLoadedRoom, idOf, isHandled, isWatched, markHandled, type News } from "./alerts.ts";
 import type { ChatPopup } from "./chatpopup.ts";
 import { ConversationElement } from "./conversationelement.ts";
@@ -121,7 +122,7 @@ function tryLock(name: string, ms: number): Promise<boolean> {
 /** isOutdated reports whether a message is read, deleted or out of reach. */
 function isOutdated({ message: m, wasWatched }: News): boolean {
   const r = session.mirror.get(m.roomId);
-  if (!r || [...r.messages, r.last].some((copy) => copy?.seq === m.seq && copy.deleteTime)) return true;
+  if (!r || [...r.messages, r.last].some((copy) => copy?.deleteTime && covers(copy, m.seq))) return true;
   return r.room.readSeq >= (wasWatched ? m.seq + 1n : m.seq);
 }
 

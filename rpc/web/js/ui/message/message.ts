@@ -1,4 +1,4 @@
-import { threadKey, timestampDate, type Message, type OutgoingMessage } from "chat-client";
+import { threadKey, timestampDate, type Message, type MirroredMessage, type OutgoingMessage } from "chat-client";
 import { css, html, nothing } from "lit";
 import { guard } from "lit/directives/guard.js";
 import { composerOf, nameReactors, renderActions, toggleReaction } from "./actions.ts";
@@ -135,6 +135,14 @@ export const messageStyles = css`
   }
   .row.deleted .body {
     font-style: italic;
+  }
+  /* A run must not look like a message of the sender above it. */
+  .row.deleted.run > .message {
+    align-items: center;
+    margin-top: 8px;
+    padding-inline: var(--gutter);
+    font-size: 0.87em;
+    text-align: center;
   }
   .message > .quote {
     display: flex;
@@ -319,14 +327,16 @@ export function renderRow(row: Row, list: Node & { key: string }, isActive: bool
 
   return guard(inputs, () => {
     const isMentioned = m.sender !== session.user && (m.mentionsEveryone || m.mentions.includes(session.user));
+    const isOwn = m.sender === session.user && !m.deletedRun;
     const classes = Object.entries({
       row: true,
       active: isActive,
       starts: row.startsGroup,
       root: row.isRoot,
-      own: m.sender === session.user,
+      own: isOwn,
       mentioned: isMentioned,
       deleted: m.deleteTime,
+      run: m.deletedRun,
       pending: row.outgoing,
       late: row.isLate,
       failed: row.outgoing?.error,
@@ -335,7 +345,7 @@ export function renderRow(row: Row, list: Node & { key: string }, isActive: bool
     const time = isActive && !row.startsGroup ? renderTime(row.date) : nothing;
     const hasActions = isActive && !row.outgoing && !row.isRoot && !m.deleteTime;
     return html`<li class=${classes.join(" ")} tabindex="-1" data-id=${row.id}>${renderDivider(row)}<div
-      class="message" part=${m.sender === session.user ? "message own-message" : "message"}>${[
+      class="message" part=${isOwn ? "message own-message" : "message"}>${[
         row.startsGroup ? renderHead(row) : time,
         row.showsQuote ? renderQuote(row, key) : nothing,
         renderBody(m),
@@ -387,7 +397,8 @@ const renderQuote = ({ message, quoted }: Row, key: string) =>
       quoted && !quoted.system ? html`<b class="ellipsis">${nameText(quoted.sender)}</b> ` : nothing
     }<span class="ellipsis" dir="auto">${(quoted && summarize(quoted)) || t("earlierMessage")}</span></button>`;
 
-function renderBody(m: Message) {
+function renderBody(m: MirroredMessage) {
+  if (m.deletedRun) return html`<div class="body">${t("messagesDeleted", { count: m.deletedRun.count })}</div>`;
   if (m.deleteTime) return html`<div class="body">${t("messageDeleted")}</div>`;
   return html`<div class="body" aria-busy=${isOpen(m) || nothing}><chat-content .message=${m}></chat-content>${
     m.attachments.length ? html`<chat-attachments .attachments=${m.attachments}></chat-attachments>` : nothing

@@ -1,4 +1,10 @@
-import { timestampDate, type Message, type MirroredRoom, type OutgoingMessage } from "chat-client";
+import {
+  timestampDate,
+  type Message,
+  type MirroredMessage,
+  type MirroredRoom,
+  type OutgoingMessage,
+} from "chat-client";
 import { session } from "../core/session.ts";
 import { toUnsentAttachment } from "../media/uploads.ts";
 
@@ -8,11 +14,14 @@ const groupTime = 300_000;
 /** The milliseconds after which an outgoing message shows that it is unsent. */
 export const lateTime = 1000;
 
-/** Row is a message with everything that depends on its place in the list. */
+/**
+ * Row is a message with everything that depends on its place in the list. A run
+ * of deleted messages is one row, with its last message and its first date.
+ */
 export interface Row {
   /** The sequence number, "root", or the operation ID of an unsent message. */
   id: bigint | string;
-  message: Message;
+  message: MirroredMessage;
   date: Date;
   outgoing?: OutgoingMessage;
   isLate?: boolean;
@@ -41,7 +50,12 @@ export interface Row {
  */
 export function listRows(r: MirroredRoom, firstUnread: bigint): Row[] {
   const toRow = (message: Message): Row => ({ id: message.seq, message, date: timestampDate(message.createTime!) });
-  const rows = r.messages.map(toRow);
+  const rows: Row[] = [];
+  for (const m of r.messages) {
+    const previous = rows.at(-1);
+    if (previous && previous.id === m.deletedRun?.firstSeq) Object.assign(previous, { id: m.seq, message: m });
+    else rows.push(toRow(m));
+  }
 
   // If the window begins later, the line belongs above a row that it lacks.
   if (firstUnread && (r.complete || r.messages[0]?.seq <= firstUnread)) {
@@ -65,10 +79,15 @@ export function listRows(r: MirroredRoom, firstUnread: bigint): Row[] {
     if (hasChoices && r.current) row.offersChoices = !rows.slice(i + 1).some((later) => answers(later, m));
 
     row.startsDay = before?.date.toDateString() !== date.toDateString();
-    row.startsGroup = row.startsDay || row.startsUnread || !continues(before, row);
+    // A run can have many senders, so it shows none.
+    row.startsGroup = !m.deletedRun && (row.startsDay || row.startsUnread || !continues(before, row));
   });
   return rows;
 }
+
+/** covers reports whether a message has a sequence number, or ends its run. */
+export const covers = (m: MirroredMessage | undefined, seq: bigint): boolean =>
+  !!m && (m.deletedRun?.firstSeq ?? m.seq) <= seq && seq <= m.seq;
 
 /** A user may also type an answer, which then quotes no message. */
 const answers = ({ message: later, outgoing }: Row, m: Message) =>
@@ -76,6 +95,7 @@ const answers = ({ message: later, outgoing }: Row, m: Message) =>
 
 const continues = (a: Row, b: Row) =>
   !a.isRoot &&
+  !a.message.deletedRun &&
   !b.showsQuote &&
   a.message.sender === b.message.sender &&
   a.message.system === b.message.system &&

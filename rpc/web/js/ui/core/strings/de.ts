@@ -75,6 +75,7 @@ export default {
   memberCount: { one: "{count} Mitglied", other: "{count} Mitglieder" },
   messageDeleted: "Diese Nachricht wurde gelöscht",
   messages: "Nachrichten",
+  messagesDeleted: { one: "{count} Nachricht wurde gelöscht", other: "{count} Nachrichten wurden gelöscht" },
   more: "Mehr",
   newestMessages: "Zur neuesten Nachricht",
   newMessages: "Neue Nachrichten",

@@ -76,6 +76,7 @@ export const en = {
   memberCount: { one: "{count} member", other: "{count} members" },
   messageDeleted: "This message was deleted",
   messages: "Messages",
+  messagesDeleted: { one: "{count} message was deleted", other: "{count} messages were deleted" },
   more: "More",
   newestMessages: "Jump to latest",
   newMessages: "New messages",

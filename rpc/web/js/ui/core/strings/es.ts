@@ -75,6 +75,11 @@ export default {
   memberCount: { one: "{count} miembro", many: "{count} de miembros", other: "{count} miembros" },
   messageDeleted: "Se eliminó este mensaje",
   messages: "Mensajes",
+  messagesDeleted: {
+    one: "Se eliminó {count} mensaje",
+    many: "Se eliminaron {count} de mensajes",
+    other: "Se eliminaron {count} mensajes",
+  },
   more: "Más",
   newestMessages: "Ir a lo más reciente",
   newMessages: "Mensajes nuevos",

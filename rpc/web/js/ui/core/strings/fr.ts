@@ -75,6 +75,11 @@ export default {
   memberCount: { one: "{count} membre", many: "{count} de membres", other: "{count} membres" },
   messageDeleted: "Ce message a été supprimé",
   messages: "Messages",
+  messagesDeleted: {
+    one: "{count} message a été supprimé",
+    many: "{count} de messages ont été supprimés",
+    other: "{count} messages ont été supprimés",
+  },
   more: "Plus",
   newestMessages: "Aller au plus récent",
   newMessages: "Nouveaux messages",

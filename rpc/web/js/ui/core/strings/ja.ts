@@ -75,6 +75,7 @@ export default {
   memberCount: "メンバー{count}人",
   messageDeleted: "このメッセージは削除されました",
   messages: "メッセージ",
+  messagesDeleted: "{count}件のメッセージが削除されました",
   more: "その他",
   moved: "チャットが移行されました。会話でもう一度お試しください。",
   newestMessages: "最新のメッセージへ",

@@ -75,6 +75,11 @@ export default {
   memberCount: { one: "{count} membro", many: "{count} de membros", other: "{count} membros" },
   messageDeleted: "Mensagem excluída",
   messages: "Mensagens",
+  messagesDeleted: {
+    one: "{count} mensagem excluída",
+    many: "{count} de mensagens excluídas",
+    other: "{count} mensagens excluídas",
+  },
   more: "Mais",
   newestMessages: "Ir para a mais recente",
   newMessages: "Novas mensagens",

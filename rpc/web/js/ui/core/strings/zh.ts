@@ -75,6 +75,7 @@ export default {
   memberCount: "{count}位成员",
   messageDeleted: "此消息已删除",
   messages: "消息",
+  messagesDeleted: "{count}条消息已删除",
   more: "更多",
   moved: "聊天已迁移。请在对话中重试。",
   newestMessages: "跳至最新消息",

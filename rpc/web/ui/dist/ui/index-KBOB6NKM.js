@@ -1,1 +1,0 @@
-import{$a as g,ab as h,bb as i,cb as j,db as k,eb as l,q as a,r as b,s as c,u as d,w as e,ya as f}from"./chunk-JIK2OX2S.js";export{g as ChatAdmin,h as ChatApp,j as ChatPopup,i as ChatRoom,k as ChatRoomList,l as ChatUnread,d as addStrings,b as configure,c as logout,f as registerCard,a as session,e as t};
