@@ -2146,7 +2146,13 @@ type ListMembersRequest struct {
 	// Only users who match; see ListAccountsRequest. It needs no public
 	// directory. A pattern finds no user whose account the application hides from
 	// the caller.
-	Pattern       string `protobuf:"bytes,5,opt,name=pattern,proto3" json:"pattern,omitempty"`
+	Pattern string `protobuf:"bytes,5,opt,name=pattern,proto3" json:"pattern,omitempty"`
+	// Only users with whose whole name or display name one of these texts begins.
+	// A client passes what follows an @ in a message: "Al, look" finds Al, but not
+	// the thousands of users whom the pattern "Al" matches. Spellings and hidden
+	// accounts are treated as for pattern. At most 200 texts of 1,024 bytes each.
+	// Older nodes ignore this field, so also set pattern, and check the results.
+	MentionTexts  []string `protobuf:"bytes,6,rep,name=mention_texts,json=mentionTexts,proto3" json:"mention_texts,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2214,6 +2220,13 @@ func (x *ListMembersRequest) GetPattern() string {
 		return x.Pattern
 	}
 	return ""
+}
+
+func (x *ListMembersRequest) GetMentionTexts() []string {
+	if x != nil {
+		return x.MentionTexts
+	}
+	return nil
 }
 
 type ListMembersResponse struct {
@@ -2711,14 +2724,15 @@ const file_raftchat_v1_room_proto_rawDesc = "" +
 	"page_token\x18\x03 \x01(\tR\tpageToken\"f\n" +
 	"\x13SearchRoomsResponse\x12'\n" +
 	"\x05rooms\x18\x01 \x03(\v2\x11.raftchat.v1.RoomR\x05rooms\x12&\n" +
-	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\xb0\x01\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\xd5\x01\n" +
 	"\x12ListMembersRequest\x12\x17\n" +
 	"\aroom_id\x18\x01 \x01(\tR\x06roomId\x12\x1b\n" +
 	"\tpage_size\x18\x02 \x01(\x05R\bpageSize\x12\x1d\n" +
 	"\n" +
 	"page_token\x18\x03 \x01(\tR\tpageToken\x12+\n" +
 	"\x04role\x18\x04 \x01(\x0e2\x17.raftchat.v1.MemberRoleR\x04role\x12\x18\n" +
-	"\apattern\x18\x05 \x01(\tR\apattern\"l\n" +
+	"\apattern\x18\x05 \x01(\tR\apattern\x12#\n" +
+	"\rmention_texts\x18\x06 \x03(\tR\fmentionTexts\"l\n" +
 	"\x13ListMembersResponse\x12-\n" +
 	"\amembers\x18\x01 \x03(\v2\x13.raftchat.v1.MemberR\amembers\x12&\n" +
 	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\x8e\x01\n" +

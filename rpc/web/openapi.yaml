@@ -6490,6 +6490,16 @@ definitions:
           Only users who match; see ListAccountsRequest. It needs no public
           directory. A pattern finds no user whose account the application hides from
           the caller.
+      mentionTexts:
+        type: array
+        items:
+          type: string
+        description: |-
+          Only users with whose whole name or display name one of these texts begins.
+          A client passes what follows an @ in a message: "Al, look" finds Al, but not
+          the thousands of users whom the pattern "Al" matches. Spellings and hidden
+          accounts are treated as for pattern. At most 200 texts of 1,024 bytes each.
+          Older nodes ignore this field, so also set pattern, and check the results.
   raftchat.v1.ListMembersResponse:
     type: object
     properties:

@@ -59,8 +59,13 @@ func TestMatchPage_Hidden(t *testing.T) {
 			r, err := rooms.ListMembers(ctx, &chatpb.ListMembersRequest{RoomId: lobby, Pattern: pattern, PageSize: 2, PageToken: token})
 			return joinNames(r.GetMembers()), r.GetNextPageToken(), err
 		},
+		"ListMembers for mentions": func(pattern, token string) (string, string, error) {
+			texts := []string{pattern + " secret, hello"}
+			r, err := rooms.ListMembers(ctx, &chatpb.ListMembersRequest{RoomId: lobby, MentionTexts: texts, PageSize: 2, PageToken: token})
+			return joinNames(r.GetMembers()), r.GetNextPageToken(), err
+		},
 	} {
-		for pattern, want := range map[string]string{"shown": `["ac" "e"]`, "secret": `[""]`, "absent": `[""]`} {
+		for pattern, want := range map[string]string{"shown": `["ac" "e"]`, "secret": `[""]`, "missing": `[""]`} {
 			var pages []string
 			for token := ""; pages == nil || token != ""; {
 				names, next, err := list(pattern, token)
@@ -72,6 +77,18 @@ func TestMatchPage_Hidden(t *testing.T) {
 				t.Errorf("%s %q: got the pages %s, want %s", method, pattern, got, want)
 			}
 		}
+	}
+}
+
+func TestParseMentionTexts_Limits(t *testing.T) {
+	texts := make([]string, maxMentionTexts)
+	texts[0] = strings.Repeat("a", maxMentionTextBytes)
+	_, err := parseMentionTexts(texts)
+	assert.NoError(t, err)
+
+	for _, tooLarge := range [][]string{append(texts, "a"), {texts[0] + "a"}} {
+		_, err := parseMentionTexts(tooLarge)
+		assert.Error(t, err)
 	}
 }
 

@@ -343,10 +343,15 @@ func (s roomService) ListMembers(
 	if err != nil {
 		return nil, err
 	}
+	pattern.mentions, err = parseMentionTexts(r.MentionTexts)
+	if err != nil {
+		return nil, err
+	}
 
 	var query *state.NameQuery
-	page := &matchPage[*chatpb.Member, uint64]{service: s.Service, size: p.size, isSearch: r.Pattern != ""}
-	if page.isSearch {
+	page := &matchPage[*chatpb.Member, uint64]{service: s.Service, size: p.size}
+	if r.Pattern != "" || pattern.mentions != nil {
+		page.isSearch = true
 		query = s.userQuery(pattern, namecache.Disabled)
 		hideUsers(ctx, page, chatpb.AccountService_BatchGetAccounts_FullMethodName) // a match reveals a part of a profile
 	}
