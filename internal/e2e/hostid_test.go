@@ -262,7 +262,8 @@ func TestIdentity_Profile(t *testing.T) {
 		}
 		time.Sleep(time.Second)
 
-		ids, everyone := ann.FindMentions(ctx, client.ToRoom(room.ID), "@ben @Sam @Kim @x @aB")
+		ids, everyone, err := ann.LookUpMentions(ctx, client.ToRoom(room.ID), "@ben @Sam @Kim @x @aB")
+		wantError(t, "look up", err, nil)
 		if !slices.Equal(ids, []string{"Ab", "everyone"}) || everyone {
 			t.Errorf("the text mentions %q and everyone=%t, want Ab and the ID everyone", ids, everyone)
 		}

@@ -113,6 +113,12 @@ func checkContextRule(t *testing.T, name string, method reflect.Value, lifetime 
 // callMethod calls a method with plausible arguments, and returns the error of
 // the method, of its iterator or of its writer.
 func callMethod(ctx context.Context, method reflect.Value) (err error) {
+	// A lookup of mentions makes a call only for a text with an @.
+	if lookUp, ok := method.Interface().(func(context.Context, client.Target, string) ([]string, bool, error)); ok {
+		_, _, err = lookUp(ctx, client.ToRoom("1"), "@ann")
+		return err
+	}
+
 	var args []reflect.Value
 	for in := range method.Type().Ins() {
 		args = append(args, newArgument(ctx, in))

@@ -1,13 +1,21 @@
 package client
 
 import (
+	"cmp"
 	"context"
+	"errors"
+	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
 	"unicode"
 	"unicode/utf8"
 
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"example.com/chat/rpc/chatpb"
 	"example.com/chat/rpc/internal/text/caseless"
 	"example.com/chat/rpc/internal/text/literal"
 )
@@ -16,20 +24,20 @@ import (
 // tests both.
 
 const (
-	maxMentions         = 50  // the limit of the cluster
-	maxMentionSigns     = 200 // bounds the work for one text
-	maxMentionRunes     = 256 // the longest display name
-	maxPatternRunes     = 32
-	maxAccountsBatch    = 100
-	maxNameRunes        = 64
-	memberSearchTimeout = 2 * time.Second
-	mentionTimeout      = 3 * time.Second
-	everyoneName        = "everyone"
+	maxMentions      = 50  // the limit of the cluster
+	maxMentionSigns  = 200 // bounds the work for one text
+	maxMentionRunes  = 256 // the longest display name
+	maxPatternRunes  = 32
+	maxAccountsBatch = 100
+	maxNameRunes     = 64
+	maxMembersPage   = 500
+	guessTimeout     = 3 * time.Second
+	everyoneName     = "everyone"
 )
 
 // FindMentions returns the values of [Draft.Mentions] and
 // [Draft.MentionsEveryone] for a text. Of members, it reads Name, NameIsID
-// and DisplayName. [Client.FindMentions] also finds the members.
+// and DisplayName. [Client.LookUpMentions] also finds the members.
 //
 // A mention is @ or ＠ and the longest name or display name that follows, in any
 // case, or "everyone". A name wins over an equal display name, and a display
@@ -79,18 +87,82 @@ func FindMentions(text string, members []Account) (names []string, everyone bool
 	return names, everyone
 }
 
-// FindMentions applies the function [FindMentions] to the members of a
-// conversation. It loads only members who match a word after an @, so a text
-// without @ needs no call.
+// LookUpMentions applies the function [FindMentions] to the members of a
+// conversation. It makes one search for each different word after an @, so a
+// text without @ needs no call. After an error, retry the lookup or tell the
+// user, because the message would not notify those whom it names.
 //
-// A mention must not hold up its message. So the search among the members ends
-// after 2 s, which can be too short for a room with tens of thousands. Names
-// are then still found, but display names only among the members who were
-// searched. If no node responds within 3 s, the word after each @ counts as a
-// name. The cluster drops the names of those who cannot read the room.
+// If the application forbids this user to search the members, LookUpMentions
+// finds only names, and no display names.
+//
+// Errors: as for [Client.Members].
+func (c *Client) LookUpMentions(ctx context.Context, to Target, text string) (names []string, everyone bool, err error) {
+	ctx = c.bindLogin(ctx)
+	members, err := c.mentionCandidates(ctx, to, text)
+	if isForbidden(err) {
+		members = c.guessMentioned(ctx, text)
+	} else if err != nil {
+		return nil, false, fmt.Errorf("look up mentions: %w", err)
+	}
+
+	names, everyone = FindMentions(text, members)
+	return names, everyone, nil
+}
+
+// isForbidden reports whether the application has denied a call, possibly with
+// a status of its own.
+func isForbidden(err error) bool {
+	return errors.Is(err, ErrNotAllowed) || (status.Code(err) == codes.PermissionDenied && !errors.Is(err, ErrNotMember))
+}
+
+// FindMentions is [Client.LookUpMentions] without the error. It waits for the
+// cluster as long as other calls do. If the lookup then fails, FindMentions
+// finds only names, and no display names.
+//
+// Deprecated: Use [Client.LookUpMentions], which reports such a failure.
 func (c *Client) FindMentions(ctx context.Context, to Target, text string) (names []string, everyone bool) {
-	var patterns, possible []string
-	var guesses []Account
+	ctx = c.bindLogin(ctx)
+	members, err := c.mentionCandidates(ctx, to, text)
+	if err != nil {
+		members = c.guessMentioned(ctx, text)
+	}
+	return FindMentions(text, members)
+}
+
+// mentionCandidates returns at least the members whom a text mentions.
+func (c *Client) mentionCandidates(ctx context.Context, to Target, text string) ([]Account, error) {
+	searches := mentionSearches(text)
+	if len(searches) == 0 {
+		return nil, nil
+	}
+	if to.user != "" {
+		return c.Accounts(ctx, to.user)
+	}
+	if to.key != "" {
+		room, err := c.RoomByKey(ctx, to.key)
+		if err != nil {
+			return nil, err
+		}
+		return c.searchMentioned(ctx, room.ID, searches)
+	}
+
+	members, err := c.searchMentioned(ctx, to.room, searches)
+	if !errors.Is(err, ErrNoSuchRoom) {
+		return members, err
+	}
+
+	// The ID may be that of a thread, whose members are those of its parent.
+	thread, err := c.Room(ctx, to.room)
+	if err != nil {
+		return nil, err
+	}
+	return c.searchMentioned(ctx, cmp.Or(thread.ParentID, thread.ID), searches)
+}
+
+// mentionSearches returns the texts after the signs, grouped by their first
+// word. In a script without spaces, that word is one character.
+func mentionSearches(text string) map[string][]string {
+	searches := map[string][]string{}
 	scanMentions(text, func(rest []rune) int {
 		n := 1
 		if isWordRune(rest[0]) {
@@ -98,60 +170,73 @@ func (c *Client) FindMentions(ctx context.Context, to Target, text string) (name
 				n++
 			}
 		}
-		patterns = append(patterns, string(rest[:n]))
 
-		lacksSpaces := !isWordRune(rest[0]) // the script has none between words
-		for continuesWord(rest, n) || (lacksSpaces && n < len(rest) && unicode.IsLetter(rest[n])) {
-			n++
-		}
-		guesses = append(guesses, Account{Name: mentionKey(string(rest[:n]))})
-		possible = append(possible, possibleNames(rest)...)
+		word := string(rest[:n])
+		searches[word] = append(searches[word], string(rest))
 		return 0
 	})
-	if len(patterns) == 0 {
-		return nil, false
-	}
-
-	ctx, cancel := context.WithTimeout(c.bindLogin(ctx), mentionTimeout)
-	defer cancel()
-	slices.Sort(patterns)
-	found, isComplete := c.matchingMembers(ctx, to, slices.Compact(patterns))
-	if !isComplete {
-		found = append(found, possible...)
-	}
-
-	slices.Sort(found)
-	var members []Account
-	for batch := range slices.Chunk(slices.Compact(found), maxAccountsBatch) {
-		accounts, err := c.Accounts(ctx, batch...)
-		if err != nil {
-			return FindMentions(text, guesses)
-		}
-		members = append(members, accounts...)
-	}
-	return FindMentions(text, members)
+	return searches
 }
 
-// matchingMembers returns at least the names of the members who match one of
-// the patterns. If the search fails, it returns the names that it has found.
-func (c *Client) matchingMembers(ctx context.Context, to Target, patterns []string) (names []string, isComplete bool) {
-	if to.user != "" {
-		return []string{to.user}, true
-	}
-
-	ctx, cancel := context.WithTimeout(ctx, memberSearchTimeout)
-	defer cancel()
-	for _, pattern := range patterns {
-		for m, err := range c.SearchMembers(ctx, to.room, pattern) {
+// searchMentioned returns the members that the result of mentionSearches finds.
+func (c *Client) searchMentioned(ctx context.Context, roomID string, searches map[string][]string) ([]Account, error) {
+	var names []string
+	for _, word := range slices.Sorted(maps.Keys(searches)) {
+		request := &chatpb.ListMembersRequest{
+			RoomId:       roomID,
+			PageSize:     maxMembersPage,
+			Pattern:      word,
+			MentionTexts: searches[word],
+		}
+		for m, err := range c.listMembers(ctx, request) {
 			if err != nil {
-				return names, false
+				return nil, err
 			}
 			if m.Name != "" {
 				names = append(names, m.Name)
 			}
 		}
 	}
-	return names, true
+	return c.readAccounts(ctx, names)
+}
+
+// guessMentioned replaces the search among the members. It returns the accounts
+// whose names follow a sign. If it cannot read accounts either, the word after
+// each sign counts as a name. The cluster drops those who are not members.
+func (c *Client) guessMentioned(ctx context.Context, text string) []Account {
+	var possible []string
+	var words []Account
+	scanMentions(text, func(rest []rune) int {
+		n := 1
+		lacksSpaces := !isWordRune(rest[0]) // the script has none between words
+		for continuesWord(rest, n) || (lacksSpaces && n < len(rest) && unicode.IsLetter(rest[n])) {
+			n++
+		}
+		words = append(words, Account{Name: mentionKey(string(rest[:n]))})
+		possible = append(possible, possibleNames(rest)...)
+		return 0
+	})
+
+	ctx, cancel := context.WithTimeout(ctx, guessTimeout)
+	defer cancel()
+	accounts, err := c.readAccounts(ctx, possible)
+	if err != nil {
+		return words
+	}
+	return accounts
+}
+
+// readAccounts is [Client.Accounts] for any number of names, which it reorders.
+func (c *Client) readAccounts(ctx context.Context, names []string) (all []Account, err error) {
+	slices.Sort(names)
+	for batch := range slices.Chunk(slices.Compact(names), maxAccountsBatch) {
+		accounts, err := c.Accounts(ctx, batch...)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, accounts...)
+	}
+	return all, nil
 }
 
 // possibleNames returns the names with which the text after a sign can begin.

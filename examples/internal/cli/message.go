@@ -56,7 +56,12 @@ func (s *session) send(ctx context.Context, to client.Target, name string, d cli
 		defer slow.Stop()
 	}
 
-	d.Mentions, d.MentionsEveryone = s.client.FindMentions(ctx, to, d.Text)
+	var err error
+	d.Mentions, d.MentionsEveryone, err = s.client.LookUpMentions(ctx, to, d.Text)
+	if err != nil {
+		return err
+	}
+
 	r, err := s.client.Send(ctx, to, d)
 	if err != nil {
 		return err
@@ -100,7 +105,10 @@ func editMessage(ctx context.Context, s *session, in arguments) error {
 		}
 
 		d := client.Draft{Text: in.args[1]}
-		d.Mentions, d.MentionsEveryone = s.client.FindMentions(ctx, client.ToRoom(room), d.Text)
+		d.Mentions, d.MentionsEveryone, err = s.client.LookUpMentions(ctx, client.ToRoom(room), d.Text)
+		if err != nil {
+			return err
+		}
 
 		// Edit replaces the whole content, so the draft must repeat what stays.
 		// The revision protects against a concurrent edit.
