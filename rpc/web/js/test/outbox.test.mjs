@@ -16,18 +16,25 @@ function createBrowser(t) {
   t.mock.timers.enable({ apis: ["setTimeout"] });
   const items = new Map();
   const storage = { getItem: (k) => items.get(k), setItem: (k, text) => items.set(k, text) };
-  const cluster = { files: new Set(), operations: new Map(), received: [], uploads: 0 };
+  const cluster = { files: new Set(), operations: new Map(), received: [], uploads: 0, searchErrors: [] };
 
-  const send = async ({ operationId, text, attachments }) => {
+  const send = async ({ operationId, text, attachments, mentions }) => {
     const uris = attachments.map((a) => a.uri).join();
     const earlier = cluster.operations.get(operationId);
     if (earlier !== undefined && earlier !== uris) throw new ChatError("OPERATION_MISMATCH", "mismatch");
     if (attachments.some((a) => !cluster.files.has(a.uri))) throw new ChatError("NO_SUCH_FILE", "no such file");
 
-    if (earlier === undefined) cluster.received.push([text, ...attachments.map((a) => a.name)].join(" "));
+    if (earlier === undefined) cluster.received.push([text, ...mentions, ...attachments.map((a) => a.name)].join(" "));
     cluster.operations.set(operationId, uris);
     return { receipt: {} };
   };
+
+  const listMembers = async () => {
+    const reason = cluster.searchErrors.shift();
+    if (reason) throw new ChatError(reason, reason);
+    return { members: [{ name: "u1" }] };
+  };
+  const batchGetAccounts = async () => ({ accounts: [{ name: "u1", displayName: "Li Na" }] });
 
   // An upload of a tab waits until the test calls finish or fail.
   const openTab = (tabStorage = storage) => {
@@ -47,7 +54,12 @@ function createBrowser(t) {
         };
       });
 
-    const client = { newOperationId: () => createOperationId(Date.now()), messages: { send } };
+    const client = {
+      newOperationId: () => createOperationId(Date.now()),
+      messages: { send },
+      rooms: { listMembers },
+      accounts: { batchGetAccounts },
+    };
     const options = { user: "ann", storage: tabStorage, upload, signal: tab.closed.signal, onChange() {} };
     tab.outbox = new Outbox(client, { ...options, visibility: tab.visibility });
     tab.outbox.restore();
@@ -134,6 +146,32 @@ test("a tab that becomes visible sends the message of a tab that was killed", as
   other.visibility.background = false;
   await other.finish();
   assert.deepEqual(cluster.received, ["left a"]);
+});
+
+test("a lookup of mentions that has failed is retried, or rejects the message", async (t) => {
+  const { cluster, openTab } = createBrowser(t);
+  const { outbox } = openTab();
+  cluster.searchErrors = ["NO_LEADER", "RATE_LIMITED"];
+  outbox.send(key, { text: "@Li Na" }, Promise.reject(new Error()));
+  await settle();
+  assert.deepEqual(cluster.received, []);
+  assert.equal(outbox.get(key)[0].error.reason, "RATE_LIMITED");
+
+  outbox.resend(outbox.get(key)[0]);
+  await settle();
+  assert.deepEqual(cluster.received, ["@Li Na u1"]);
+});
+
+test("the next visit looks up the mentions for which a message has waited", async (t) => {
+  const { cluster, openTab } = createBrowser(t);
+  const first = openTab();
+  first.outbox.send(key, { text: "@Kim @Li Na", mentions: ["chosen"] }, new Promise(() => {}));
+  first.outbox.send(key, { text: "not @Li Na" });
+  first.closed.abort();
+
+  openTab();
+  await settle();
+  assert.deepEqual(cluster.received, ["@Kim @Li Na chosen u1", "not @Li Na"]);
 });
 
 test("the event of another photo does not hide one that is being uploaded", (t) => {

@@ -1,18 +1,16 @@
 // rpc/client/mention.go has the same rule. rpc/client/testdata/mentions.json
 // tests both.
-import { timeoutSignal } from "../base/abort.ts";
 import type { Client } from "./client.ts";
+import { reason } from "../base/errors.ts";
 import { nextLiteralOrSign } from "../base/literal.ts";
 
-const maxMentions = 50; // the limit of the cluster
+export const maxMentions = 50; // the limit of the cluster
 const maxSigns = 200; // bounds the work for one text
 const maxNameLength = 256; // the longest display name
 const maxPatternLength = 32;
 const maxBatch = 100;
 const pageSize = 500;
 const maxUniqueNameLength = 64;
-const searchTimeoutMs = 2000;
-const timeoutMs = 3000;
 
 type Named = { name: string; displayName?: string; nameIsId?: boolean };
 
@@ -78,14 +76,12 @@ export function findMentions(text: string, members: readonly Named[], chosen: re
 
 /**
  * findRoomMentions applies {@link findMentions} to the members of a room. It
- * loads only members who match a word after an @, so a text without @ needs no
- * call.
+ * makes one search for each different word after an @, so a text without @
+ * needs no call. It fails like any other call, because a message without its
+ * mentions would not notify those whom it names.
  *
- * A mention must not hold up its message. So the search among the members ends
- * after 2 s, which can be too short for a room with tens of thousands. Names
- * are then still found, but display names only among the members who were
- * searched. If no node responds within 3 s, the word after each @ counts as a
- * name. The cluster drops the names of those who cannot read the room.
+ * If the application forbids the user to search the members, findRoomMentions
+ * finds only names, and no display names.
  */
 export async function findRoomMentions(
   client: Client,
@@ -93,13 +89,14 @@ export async function findRoomMentions(
   text: string,
   chosen: readonly Named[] = [],
 ): Promise<Mentions> {
-  const patterns = new Set<string>();
+  const searches = new Map<string, string[]>(); // the texts after the signs, by their first word
   const possible: string[] = [];
   const guesses: Named[] = [];
   scan(text, (rest) => {
     let n = 1;
     while (n < maxPatternLength && isWord(rest[0]) && isWord(rest[n]) && continuesWord(rest, n)) n++;
-    patterns.add(rest.slice(0, n).join(""));
+    const word = rest.slice(0, n).join("");
+    searches.set(word, [...(searches.get(word) ?? []), rest.join("")]);
 
     while (continuesWord(rest, n) || (!isWord(rest[0]) && /\p{L}/u.test(rest[n] ?? ""))) n++;
     guesses.push({ name: toKey(rest.slice(0, n).join("")) });
@@ -107,34 +104,37 @@ export async function findRoomMentions(
     return 0;
   });
 
-  const signal = timeoutSignal(timeoutMs);
-  const found = new Set<string>();
-  try {
-    for await (const name of matchingMembers(client, roomId, patterns)) found.add(name);
-  } catch {
-    for (const name of possible) found.add(name);
-  }
-
-  const accounts = await readAccounts(client, [...found], signal).catch(() => guesses);
+  // The cluster drops the guessed names of those who are not members.
+  const names = await searchMembers(client, roomId, searches).catch(ifForbidden(possible));
+  const accounts = await readAccounts(client, [...new Set(names)]).catch(ifForbidden(guesses));
   return findMentions(text, accounts, chosen);
 }
 
-async function* matchingMembers(client: Client, roomId: string, patterns: Set<string>): AsyncGenerator<string> {
-  const options = { signal: timeoutSignal(searchTimeoutMs) };
-  for (const pattern of patterns) {
+/** ifForbidden replaces the result of a call that the application forbids. */
+function ifForbidden<T>(fallback: T) {
+  return (err: unknown) => {
+    if (!["NOT_ALLOWED", "PERMISSION_DENIED"].includes(reason(err))) throw err;
+    return fallback;
+  };
+}
+
+async function searchMembers(client: Client, roomId: string, searches: Map<string, string[]>): Promise<string[]> {
+  const names: string[] = [];
+  for (const [pattern, mentionTexts] of searches) {
     let pageToken = "";
     do {
-      const page = await client.rooms.listMembers({ roomId, pattern, pageSize, pageToken }, options);
-      for (const { name } of page.members) if (name) yield name;
+      const page = await client.rooms.listMembers({ roomId, pattern, mentionTexts, pageSize, pageToken });
+      for (const { name } of page.members) if (name) names.push(name);
       pageToken = page.nextPageToken;
     } while (pageToken);
   }
+  return names;
 }
 
-async function readAccounts(client: Client, names: string[], signal: AbortSignal): Promise<Named[]> {
+async function readAccounts(client: Client, names: string[]): Promise<Named[]> {
   const all: Named[] = [];
   for (let i = 0; i < names.length; i += maxBatch) {
-    const { accounts } = await client.accounts.batchGetAccounts({ names: names.slice(i, i + maxBatch) }, { signal });
+    const { accounts } = await client.accounts.batchGetAccounts({ names: names.slice(i, i + maxBatch) });
     all.push(...accounts);
   }
   return all;

@@ -550,15 +550,16 @@ export class Mirror {
    * Later messages to the same room wait, so that the order remains.
    *
    * mentions is a result of findRoomMentions. The message waits for it in
-   * outgoing, and keeps the mentions of the draft if it rejects, or if the page
-   * is reloaded first.
+   * outgoing. If it rejects or has no field mentions, or if the page is reloaded
+   * first, the mirror looks up the mentions itself, and adds them to those of
+   * the draft. That lookup is retried or rejected like the message.
    *
    * If a restore loses the quoted message, the message is sent without a quote.
    * If it loses the root of the thread, the message is rejected with
    * OTHER_CLUSTER, and moves to the room. Pass a checkpoint if the draft is older
    * than the current one. A draft from before a move goes to {@link listStranded}.
    */
-  send(key: string, draft: Draft, mentions?: Promise<DraftMentions>, checkpoint = this.checkpoint) {
+  send(key: string, draft: Draft, mentions?: Promise<Partial<DraftMentions>>, checkpoint = this.checkpoint) {
     this.#typing.cancelSignal();
     if (!hasMoved(checkpoint, this.checkpoint)) key = this.#store.require(key).key;
     this.#outbox.send(key, draft, mentions, checkpoint);

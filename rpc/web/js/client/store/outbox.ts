@@ -1,6 +1,7 @@
 import { create, fromJson, fromJsonString, toJsonString, type MessageInitShape } from "@bufbuild/protobuf";
 import { anySignal, throwIfAborted } from "../base/abort.ts";
 import type { Client } from "../api/client.ts";
+import { findRoomMentions, maxMentions } from "../api/mention.ts";
 import { ChatError, errorMetadata, reason } from "../base/errors.ts";
 import {
   AttachmentSchema,
@@ -99,24 +100,33 @@ export class Outbox {
   }
 
   /** The message is shown and stored now, and waits for its mentions. */
-  send(key: string, { files = [], ...draft }: Draft, lookup?: Promise<DraftMentions>, checkpoint?: Checkpoint) {
+  send(
+    key: string,
+    { files = [], ...draft }: Draft,
+    lookup?: Promise<Partial<DraftMentions>>,
+    checkpoint?: Checkpoint,
+  ) {
     if (files.length && !this.#options.upload) throw new TypeError("a draft with files needs MirrorOptions.upload");
     const operationId = this.#client.newOperationId();
     const request = create(SendRequestSchema, { ...draft, target: toTarget(key), operationId });
 
-    const complete = ({ mentions, mentionsEveryone, text = request.text }: DraftMentions) => {
-      const hasOtherText = text !== request.text;
-      Object.assign(request, { mentions, mentionsEveryone, text });
-      stored.delete(request);
-      this.#store();
-      if (hasOtherText) this.#update(key, request, {});
-    };
     if (lookup) {
-      const completed = lookup.then(complete).catch(() => {});
+      const completed = lookup.then((found) => this.#complete(key, request, found)).catch(() => {});
       this.#lookups.set(request, completed);
     }
 
-    this.#add({ request, files, uploaded: [], time: new Date(), checkpoint });
+    const pendingLookup = lookup && { mentionsEveryone: draft.mentionsEveryone };
+    this.#add({ request, files, uploaded: [], time: new Date(), checkpoint, pendingLookup });
+  }
+
+  /** #complete stores the result of a lookup of mentions. */
+  #complete(key: string, request: SendRequest, found: Partial<DraftMentions>) {
+    const { mentions, mentionsEveryone = request.mentionsEveryone, text = request.text } = found;
+    Object.assign(request, { mentions: mentions ?? request.mentions, mentionsEveryone, text });
+    stored.delete(request);
+
+    this.#update(key, request, mentions ? { pendingLookup: undefined } : {});
+    this.#store();
   }
 
   resend({ request: old }: OutgoingMessage) {
@@ -127,7 +137,7 @@ export class Outbox {
     // The uploads of such an old message have expired, or are used.
     const uploaded = reason(m.error) === "OPERATION_TOO_OLD" ? [] : m.uploaded;
     const request = { ...old, operationId: this.#client.newOperationId() };
-    const again = withUpload({ request, files: m.files, uploaded, time: new Date(), checkpoint: m.checkpoint });
+    const again = withUpload({ ...m, request, uploaded, time: new Date(), error: undefined });
     this.#messages.set(
       key,
       this.get(key).map((o) => (o === m ? again : o)),
@@ -165,12 +175,21 @@ export class Outbox {
    */
   restore() {
     this.#hasRestored = true;
-    for (const { id, json, files = [], uploaded = [], time, checkpoint, rejection } of this.#readStored()) {
+    for (const {
+      id,
+      json,
+      files = [],
+      uploaded = [],
+      time,
+      checkpoint,
+      pendingLookup,
+      rejection,
+    } of this.#readStored()) {
       if (!json || this.#stored.has(id)) continue;
       try {
         const request = fromJsonString(SendRequestSchema, json);
         const error = rejection && toError(rejection);
-        this.#add({ request, files, uploaded, time: new Date(time), checkpoint, error });
+        this.#add({ request, files, uploaded, time: new Date(time), checkpoint, pendingLookup, error });
       } catch {
         // The message is from another version of the client.
       }
@@ -239,6 +258,7 @@ export class Outbox {
       this.#sending.set(key, sending);
       try {
         if (this.#lookups.has(message.request)) await this.#lookups.get(message.request);
+        if (sending.message.pendingLookup) await this.#lookUpMentions(key, sending, signal);
         const sent = await this.#uploadAndDeliver(key, sending, signal);
         this.#sending.delete(key);
         this.#remove(key, message, sent);
@@ -250,6 +270,19 @@ export class Outbox {
       }
       sending.ended.abort();
     }
+  }
+
+  /**
+   * The program's lookup of mentions may have failed, or ended with its page.
+   * The message would then notify nobody, so #lookUpMentions repeats the lookup.
+   */
+  async #lookUpMentions(key: string, { message: { request, pendingLookup } }: Sending, signal: AbortSignal) {
+    const roomId = parseThreadKey(key)?.roomId ?? key;
+    const found = await retry(signal, () => findRoomMentions(this.#client, roomId, request.text));
+    this.#complete(key, request, {
+      mentions: [...new Set([...request.mentions, ...found.mentions])].slice(0, maxMentions),
+      mentionsEveryone: pendingLookup!.mentionsEveryone ?? found.mentionsEveryone,
+    });
   }
 
   /**
@@ -408,6 +441,9 @@ function toMessage(request: SendRequest, { roomId, seq, createTime }: Receipt, s
 /** Entry is an OutgoingMessage with the results of its finished uploads. */
 interface Entry extends OutgoingMessage {
   readonly uploaded: readonly Uploaded[];
+
+  /** It is set until the mentions are known, and has what the draft decides. */
+  readonly pendingLookup?: Pick<Draft, "mentionsEveryone">;
 }
 
 /** Sending is the message of a room whose turn it is. */
@@ -432,6 +468,7 @@ interface StoredMessage {
   uploaded?: readonly Uploaded[];
   time: number;
   checkpoint?: Checkpoint;
+  pendingLookup?: Entry["pendingLookup"];
   rejection?: Rejection;
   isLeft?: boolean; // whether its page has closed
 }
@@ -443,7 +480,7 @@ const toError = (r: Rejection) => new ChatError(r.reason, r.message, undefined, 
 /** Each change stores all unsent messages, so their JSON is cached. */
 const stored = new WeakMap<SendRequest, string>();
 
-function toStored({ request, files, uploaded, time, checkpoint, error }: Entry): StoredMessage {
+function toStored({ request, files, uploaded, time, checkpoint, pendingLookup, error }: Entry): StoredMessage {
   let json = stored.get(request);
   if (!json) {
     json = toJsonString(SendRequestSchema, request);
@@ -453,5 +490,5 @@ function toStored({ request, files, uploaded, time, checkpoint, error }: Entry):
   const rejection = error
     ? { reason: reason(error), message: (error as Error).message, metadata: errorMetadata(error) }
     : undefined;
-  return { id: request.operationId, json, files, uploaded, time: time.getTime(), checkpoint, rejection };
+  return { id: request.operationId, json, files, uploaded, time: time.getTime(), checkpoint, pendingLookup, rejection };
 }

@@ -1,4 +1,12 @@
-import { atCheckpoint, findMentions, findRoomMentions, MemberRole, timestampDate, type Room } from "chat-client";
+import {
+  atCheckpoint,
+  findMentions,
+  findRoomMentions,
+  MemberRole,
+  timestampDate,
+  type DraftMentions,
+  type Room,
+} from "chat-client";
 import type { Draft, Edit, Typed } from "./drafts.ts";
 import { replaceShortcodes } from "../emoji/emoji.ts";
 import { withoutLinkPreview } from "../media/linkpreview.ts";
@@ -29,18 +37,22 @@ export function send(draft: Draft) {
   const { typed, replyTo, uploads, checkpoint } = draft.take();
   const text = trim(typed.text);
 
-  // These mentions remain if the page ends before the others are looked up.
-  const known = { mentions: findMentions(text, [], typed.chosen).mentions, mentionsEveryone: false };
+  // If the lookup fails, or the page ends first, the outbox repeats the lookup.
+  // It knows neither the user's choices nor the rules, so the draft has those.
+  const known = allowedMentions(draft, findMentions(text, [], typed.chosen));
   const complete = async () => {
-    const mentions = lookUpMentions(draft, { ...typed, text }).catch(() => known);
+    const mentions = lookUpMentions(draft, { ...typed, text }).catch(() => ({}));
     return { text: await replaceShortcodes(text), ...(await mentions) };
   };
   draft.mirror.send(draft.key, { text, replyTo: BigInt(replyTo), files: uploads, ...known }, complete(), checkpoint);
 }
 
 async function lookUpMentions(draft: Draft, { text, chosen }: Typed) {
+  return allowedMentions(draft, await findRoomMentions(session.client, draft.roomId, text, chosen));
+}
+
+function allowedMentions(draft: Draft, { mentions, mentionsEveryone }: DraftMentions) {
   const room = parentRoom(draft.key);
-  const { mentions, mentionsEveryone } = await findRoomMentions(session.client, draft.roomId, text, chosen);
   return { mentions, mentionsEveryone: mentionsEveryone && !!room && may(room, "mentionEveryone") };
 }
 
