@@ -9,6 +9,7 @@ import (
 	"github.com/alecthomas/assert/v2"
 
 	"example.com/chat/rpc/admin"
+	"example.com/chat/rpc/chatpb"
 	"example.com/chat/rpc/client"
 )
 
@@ -81,6 +82,40 @@ func TestComposer_Mentions(t *testing.T) {
 	tab.sees(".suggestions", "mara")
 	tab.press("Escape", "Enter")
 	mara.receives(client.ToRoom(room.ID), "@ma")
+}
+
+// TestComposer_MentionsInLargeRoom: senders are offered before the node responds,
+// and not after it has said that they have left. A short name is found behind
+// many that contain it. A failed lookup is shown, and a retry mentions the user.
+func TestComposer_MentionsInLargeRoom(t *testing.T) {
+	pages.enter(t)
+	r := newLargeRoom(t)
+	r.sendAsNewcomer(client.Draft{Text: "I stay"})
+	r.sendAsNewcomer(client.Draft{Text: "I leave"})
+	r.setRole("user102", chatpb.MemberRole_MEMBER_ROLE_NONE)
+	short := r.addMember()
+	assert.NoError(t, r.site.node.Admin().EnsureUser(t.Context(), admin.User{ID: short, DisplayName: "Na"}))
+
+	tab := r.ann.openRoom(r.testRoom)
+	tab.sees(".row", "I leave")
+	tab.run(`const { rooms } = ui.session.client, list = rooms.listMembers;
+	  const released = new Promise((resolve) => (globalThis.release = resolve));
+	  globalThis.beforeSearch = () => released;
+	  rooms.listMembers = (...args) => beforeSearch().then(() => list(...args))`)
+	tab.write(composerField, "@na")
+	tab.sees("[role=option]", "Name of user101")
+
+	tab.run(`release()`)
+	tab.waitFor(`$("[role=option] [part=name]").textContent === "Na"`)
+	tab.misses("[role=option]", "Name of user102")
+	tab.sees("[role=option]", "Name of user101")
+
+	tab.run(`beforeSearch = () => Promise.reject(new Error("no search"))`)
+	tab.fill(composerField, "thanks @Na, well done")
+	tab.sees(".row .error", "No search")
+	tab.run(`beforeSearch = async () => {}`)
+	tab.click(".row .note button:first-of-type", "")
+	assert.Equal(t, []string{short}, r.ben.receives(client.ToRoom(r.ID), "thanks @Na, well done").Mentions)
 }
 
 // TestComposer_MentionsWithIDs: a choice among equal display names lasts over a

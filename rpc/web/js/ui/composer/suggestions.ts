@@ -1,11 +1,12 @@
-import { findMentions, type Account } from "chat-client";
+import { findMentions, type Client, type Profile, type Room } from "chat-client";
 import { css, html, nothing } from "lit";
 import type { Typed } from "./drafts.ts";
 import { adopt, type ChatElement } from "../core/element.ts";
 import { searchEmoji } from "../emoji/emoji.ts";
 import { icon } from "../core/icons.ts";
 import { t } from "../core/locale.ts";
-import { displayName, renderAvatar, renderName } from "../core/person.ts";
+import { namePauseMs } from "../widgets/pages.ts";
+import { displayName, profile, renderAvatar, renderName } from "../core/person.ts";
 import { may, parentRoom } from "../core/room.ts";
 import { session, sleep } from "../core/session.ts";
 
@@ -13,11 +14,7 @@ const maxShown = 6;
 
 /** The search among the members ends when it has this many to choose from. */
 const enoughMembers = 30;
-const maxBatch = 100; // the limit of BatchGetAccounts
-const pageSize = 500;
-
-/** Each search is a call, so it waits until the user pauses. */
-const searchDelayMs = 80;
+const pageSize = 100; // the limit of BatchGetAccounts
 
 /** Suggestion is a way to complete the word before the cursor. */
 export interface Suggestion {
@@ -27,8 +24,13 @@ export interface Suggestion {
   /** The names by which the user finds the suggestion. */
   words: string[];
   render(): unknown;
+
+  /** The name of the member whom the text mentions. */
+  user?: string;
   chosen?: Typed["chosen"][0];
 }
+
+type MemberSearch = Parameters<Client["rooms"]["listMembers"]>[0];
 
 const styles = css`
   chat-composer .suggestions {
@@ -70,8 +72,9 @@ const styles = css`
 `;
 
 /**
- * Suggestions completes members after "@", and emoji after ":". The node
- * searches the members, so the list is current in a room of any size.
+ * Suggestions completes members after "@", and emoji after ":". It offers the
+ * senders of the loaded messages at once. The node then searches the members,
+ * so the list is current in a room of any size.
  */
 export class Suggestions {
   /** The ID of the list. That of an item also has "-" and its index. */
@@ -85,6 +88,9 @@ export class Suggestions {
   #token = ""; // the sign and the word
   #search?: AbortController;
   #onChange: () => void;
+
+  /** The senders whom the node has not found, until the next reset. */
+  #absent = new Set<string>();
 
   constructor(composer: ChatElement, id: string) {
     this.id = id;
@@ -119,12 +125,54 @@ export class Suggestions {
 
     this.#search = new AbortController();
     const { signal } = this.#search;
-    const show = (items: Suggestion[]) => {
-      if (!signal.aborted) this.#show(items);
-    };
     const word = token.slice(1);
-    const search = token[0] === ":" ? suggestEmoji(word).then(show) : suggestMembers(key, word, signal, show);
+    const search = token[0] === ":" ? this.#suggestEmoji(word, signal) : this.#suggestMembers(key, word, signal);
     search.catch(() => {}); // The user can still type the whole name.
+  }
+
+  async #suggestEmoji(word: string, signal: AbortSignal) {
+    const items = await suggestEmoji(word);
+    if (!signal.aborted) this.#show(items);
+  }
+
+  async #suggestMembers(key: string, word: string, signal: AbortSignal) {
+    const room = parentRoom(key);
+    if (!room) return;
+
+    // Among equal matches, those who have written last come first.
+    const senders = listSenders(room, key).filter((name) => !this.#absent.has(name));
+    const show = (members: Suggestion[]) => {
+      const unique = [...new Map(members.map((s) => [s.user, s])).values()];
+      unique.sort((a, b) => senders.indexOf(b.user!) - senders.indexOf(a.user!));
+      this.#show([...unique, ...suggestEveryone(room, word)]);
+    };
+
+    const known = senders.flatMap((name) => profile(name) ?? []).flatMap(toSuggestion);
+    show([...known, ...this.items].filter((s) => s.user && rank(s, fold(word)) < noMatch));
+    const unconfirmed = this.items.filter((s) => s.user);
+    await sleep(namePauseMs);
+
+    const found: Suggestion[] = [];
+    const search = async (request: MemberSearch) => {
+      const [members, next] = await searchMembers({ ...request, roomId: room.id, pattern: word }, signal);
+      found.push(...members);
+      signal.throwIfAborted();
+      show([...unconfirmed, ...found]);
+      return next;
+    };
+
+    let pageToken = "";
+    do pageToken = await search({ pageToken });
+    while (pageToken && found.length < enoughMembers);
+
+    // Among thousands of matches, the best ones can be on any page: the member
+    // whose whole name is the word, and those who were offered first.
+    if (pageToken) pageToken = await search({ mentionTexts: [word, ...unconfirmed.map((s) => s.words[0])] });
+    if (pageToken) return;
+
+    // A large room has no event that tells the page that a sender has left.
+    for (const { user } of unconfirmed) if (!found.some((s) => s.user === user)) this.#absent.add(user!);
+    show(found);
   }
 
   /** close hides the list until the word changes. */
@@ -137,6 +185,7 @@ export class Suggestions {
   reset() {
     this.close();
     this.#token = "";
+    this.#absent.clear();
   }
 
   move(step: number) {
@@ -146,7 +195,7 @@ export class Suggestions {
 
   /** A selection that the user has moved stays on its item. */
   #show(items: Suggestion[]) {
-    const id = (s?: Suggestion) => s?.chosen?.name ?? s?.text;
+    const id = (s?: Suggestion) => s?.user ?? s?.text;
     const moved = this.index > 0 && id(this.selected);
     const word = fold(this.#token.slice(1));
     this.items = items.sort((a, b) => rank(a, word) - rank(b, word)).slice(0, maxShown);
@@ -190,57 +239,54 @@ async function suggestEmoji(word: string): Promise<Suggestion[]> {
   }));
 }
 
-/** suggestMembers calls show again for each page that has further members. */
-async function suggestMembers(key: string, word: string, signal: AbortSignal, show: (s: Suggestion[]) => void) {
-  const { client, mirror, user } = session;
-  const room = parentRoom(key);
-  if (!room) return;
-  await sleep(searchDelayMs);
+function suggestEveryone(room: Room, word: string): Suggestion[] {
+  if (!may(room, "mentionEveryone") || !"everyone".startsWith(word.toLowerCase())) return [];
 
-  const everyone: Suggestion[] = [];
-  if (may(room, "mentionEveryone") && "everyone".startsWith(word.toLowerCase())) {
-    const render = () => html`<span class="symbol">${icon("bell")}</span><bdi>@everyone</bdi>
-      <small class="ellipsis">${t("notifiesAll")}</small>`;
-    everyone.push({ text: "@everyone", words: ["everyone"], render });
-  }
+  const render = () => html`<span class="symbol">${icon("bell")}</span><bdi>@everyone</bdi>
+    <small class="ellipsis">${t("notifiesAll")}</small>`;
+  return [{ text: "@everyone", words: ["everyone"], render }];
+}
 
-  // Among equal matches, those who have written last come first.
-  const senders = mirror.get(key)?.messages.map((m) => m.sender) ?? [];
-  const byActivity = (a: string, b: string) => senders.lastIndexOf(b) - senders.lastIndexOf(a);
-  const byPrefix = (a: string, b: string) => +b.startsWith(fold(word)) - +a.startsWith(fold(word));
+/**
+ * listSenders returns the other users who have written in a room or in its open
+ * thread, with the most recent one last. It omits those known to have left.
+ */
+function listSenders(room: Room, key: string): string[] {
+  const { mirror, user } = session;
+  const senders = [room.id, key].flatMap((k) => mirror.get(k)?.messages ?? []).map((m) => m.sender);
+  const unique = [...new Set(senders.reverse())].reverse();
 
-  const found: Account[] = [];
-  let pageToken = "";
-  do {
-    const request = { roomId: room.id, pattern: word, pageSize, pageToken };
-    const page = await client.rooms.listMembers(request, { signal });
-    const others = page.members.map((m) => m.name).filter((name) => name && name !== user);
-    const names = others.sort((a, b) => byPrefix(a, b) || byActivity(a, b)).slice(0, maxBatch);
-    if (names.length) {
-      const { accounts } = await client.accounts.batchGetAccounts({ names }, { signal });
-      found.push(...accounts);
-    }
-    found.sort((a, b) => byActivity(a.name, b.name));
+  // In a small room, each other member has a read marker.
+  const markers = mirror.get(room.id)?.readMarkers;
+  const mayBeMember = (name: string) => (markers?.size ? markers.has(name) : room.members > 1);
+  return unique.filter((name) => name && name !== user && mayBeMember(name));
+}
 
-    pageToken = page.nextPageToken;
-    if (names.length || !pageToken) show([...found.flatMap(toSuggestion), ...everyone]);
-  } while (pageToken && found.length < enoughMembers);
+/** searchMembers returns a page of the other members, and the next token. */
+async function searchMembers(request: MemberSearch, signal: AbortSignal): Promise<[Suggestion[], string]> {
+  const { client, user } = session;
+  const { members, nextPageToken } = await client.rooms.listMembers({ ...request, pageSize }, { signal });
+  const names = members.map((m) => m.name).filter((name) => name && name !== user);
+  if (!names.length) return [[], nextPageToken];
+
+  const { accounts } = await client.accounts.batchGetAccounts({ names }, { signal });
+  return [accounts.flatMap(toSuggestion), nextPageToken];
 }
 
 /**
  * A display name can imitate another one, so a mention has the unique name,
  * unless that is an ID.
  */
-function toSuggestion(account: Account): Suggestion[] {
+function toSuggestion(account: Profile): Suggestion[] {
   const { name, nameIsId } = account;
   const label = nameIsId ? displayName(account) : name;
   if (!label || fold(label) === "everyone") return [];
-  const render = () => html`${renderAvatar(name)}${renderName(name)}`;
+  const render = () => html`${renderAvatar(name)}${renderName(name, { account })}`;
   const chosen = nameIsId ? { name, displayName: label } : undefined;
-  return [{ text: `@${label}`, words: [label, ...displayName(account).split(" ")], render, chosen }];
+  return [{ text: `@${label}`, words: [label, ...displayName(account).split(" ")], render, user: name, chosen }];
 }
 
-/** fold serves only the order of the list. The node decides what matches. */
+/** fold approximates the rule of the node, which has the last word. */
 const fold = (text: string) => text.normalize("NFKD").replace(/\p{M}/gu, "").toLowerCase();
 
 const noMatch = 3;

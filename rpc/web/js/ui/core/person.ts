@@ -54,11 +54,12 @@ export const senderName = (m: Message) => (m.system ? t("system") : nameText(m.s
 /**
  * renderName shows the name of a user. Anybody can choose any display name, so
  * the unique name follows it, unless that is an ID. With isShort, the unique
- * name is left out as in nameText.
+ * name is left out as in nameText. A caller that has the account
+ * passes it, so that the name need not wait for its profile.
  */
-export function renderName(user: string, { isShort = false } = {}) {
-  const chosen = hasID(user) ? "" : displayName(profile(user));
-  const kind = profile(user)?.kind;
+export function renderName(user: string, { isShort = false, account = profile(user) } = {}) {
+  const chosen = hasID(user) ? "" : displayName(account);
+  const kind = account?.kind;
   const repeats = isShort ? beginsWithName(chosen, user) : kind === AccountKind.BOT && chosen.toLowerCase() === user;
   const unique = chosen && !repeats ? html` <bdi class="unique">@${user}</bdi>` : nothing;
 
@@ -66,7 +67,7 @@ export function renderName(user: string, { isShort = false } = {}) {
   if (kind === AccountKind.GUEST) tag = t("guest");
   if (kind === AccountKind.BOT) tag = t("bot");
 
-  return html`<span class="person" part="name"><bdi>${chosen || shortName(user)}</bdi>${unique}${
+  return html`<span class="person" part="name"><bdi>${displayName(account) || shortName(user)}</bdi>${unique}${
     tag ? html` <span class="tag">${tag}</span>` : nothing
   }</span>`;
 }

@@ -7,14 +7,12 @@ import { explain } from "../core/errors.ts";
 import { icon, iconButton, type Icon } from "../core/icons.ts";
 import { t } from "../core/locale.ts";
 import { displayName, isGuest, isolate, renderAvatar, renderName } from "../core/person.ts";
+import { namePauseMs } from "../widgets/pages.ts";
 import { showProgress } from "../widgets/progress.ts";
 import { parentRoom, renderSign, renderTitle, title, uniqueName, withRoomName } from "../core/room.ts";
 import { mayStart } from "./roomlist.ts";
 import { showSearch } from "./search.ts";
 import { session } from "../core/session.ts";
-
-/** The milliseconds without a key after which the finder asks the cluster. */
-const typingPause = 150;
 
 /** The number of users, and of rooms, that one page of results has. */
 const searchSize = 8;
@@ -101,7 +99,7 @@ export class Finder extends ChatElement {
     const load = () => {
       if (!signal.aborted) void this.#load();
     };
-    setTimeout(load, this.listing ? 0 : typingPause);
+    setTimeout(load, this.listing ? 0 : namePauseMs);
   }
 
   /** #load adds the next page to the results. */
@@ -209,7 +207,7 @@ export class Finder extends ChatElement {
     if (!this.listing) return this.#renderMatches(rooms, accounts);
 
     const people = accounts.filter(({ name }) => name !== session.user);
-    return [...people.map(({ name }) => this.#renderPerson(name)), ...rooms.map((room) => this.#renderJoinable(room))];
+    return [...people.map((a) => this.#renderPerson(a)), ...rooms.map((room) => this.#renderJoinable(room))];
   }
 
   #renderMatches(rooms: Room[], accounts: Account[]) {
@@ -225,13 +223,14 @@ export class Finder extends ChatElement {
     return [
       ...own.map((room) => this.#renderOwn(room)),
       ...others.map((room) => this.#renderJoinable(room)),
-      ...people.map(({ name }) => this.#renderPerson(name)),
+      ...people.map((a) => this.#renderPerson(a)),
     ];
   }
 
-  #renderPerson(name: string) {
+  #renderPerson(account: Account) {
+    const { name } = account;
     const open = () => session.client.rooms.openDirectRoom({ name });
-    return this.#renderResult(renderAvatar(name), renderName(name), open);
+    return this.#renderResult(renderAvatar(name), renderName(name, { account }), open);
   }
 
   #renderJoinable(room: Room) {

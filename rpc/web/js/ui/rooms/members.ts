@@ -6,7 +6,16 @@ import { ChatElement, define } from "../core/element.ts";
 import { iconButton } from "../core/icons.ts";
 import { t, type Strings } from "../core/locale.ts";
 import { openMenu, separator, type MenuItem, type MenuItems } from "../widgets/menu.ts";
-import { listStyles, Pages, renderEmpty, renderFilter, renderUser, type ReadPage } from "../widgets/pages.ts";
+import {
+  listStyles,
+  minItems,
+  namePauseMs,
+  Pages,
+  renderEmpty,
+  renderFilter,
+  renderUser,
+  type ReadPage,
+} from "../widgets/pages.ts";
 import { openPanel } from "../widgets/panel.ts";
 import { isHostGuest, nameText, presenceState, shortName, watchPeople } from "../core/person.ts";
 import { showProgress } from "../widgets/progress.ts";
@@ -56,6 +65,11 @@ function readMembers(roomId: string, pattern: string): ReadPage<Member> {
       found.push(...members);
       if (nextPageToken) return [found, list + nextPageToken];
       token = "";
+
+      // The members that a search has found need not wait for the other lists.
+      // Pages shows a short page, and reads on by itself.
+      const isShort = found.length > 0 && found.length < minItems;
+      if (pattern && list === 0 && isShort) return [found, String(list + 1)];
     }
     return [found, ""];
   };
@@ -133,7 +147,7 @@ class Members extends ChatElement {
     this.#hasFilter ||= members.length > maxUnfiltered;
 
     const invite = () => showInvitees(this, room.id, this.back);
-    const find = (pattern: string) => this.#pages.startAfterPause(readMembers(room.id, pattern));
+    const find = (pattern: string) => this.#pages.startAfterPause(readMembers(room.id, pattern), namePauseMs);
     return html`<header>
         ${count}
         ${
@@ -252,7 +266,7 @@ class Invitees extends ChatElement {
       this.#roles = new Map(known.flatMap((list) => list.members.map((m) => [m.name, m.role])));
       return [page.accounts.map((a) => a.name), page.nextPageToken];
     };
-    this.#pages.startAfterPause(pattern ? read : undefined);
+    this.#pages.startAfterPause(pattern ? read : undefined, namePauseMs);
   }
 
   async #invite(user: string) {

@@ -12,7 +12,13 @@ import { session } from "../core/session.ts";
 export type ReadPage<T> = (pageToken: string, o: { signal: AbortSignal }) => Promise<[T[], string]>;
 
 /** A node can return short pages, so a step reads until it has this many. */
-const minItems = 20;
+export const minItems = 20;
+
+/**
+ * A search for names is cheap, and its results should follow each key. So it
+ * waits only for keys that arrive together.
+ */
+export const namePauseMs = 15;
 
 const typingPauseMs = 250;
 const refreshPauseMs = 500;
@@ -88,9 +94,9 @@ export class Pages<T> implements ReactiveController {
   }
 
   /** startAfterPause is start for a field in which the user may still type. */
-  startAfterPause(read?: ReadPage<T>) {
+  startAfterPause(read?: ReadPage<T>, pauseMs = typingPauseMs) {
     clearTimeout(this.#timer);
-    this.#timer = setTimeout(() => this.start(read), typingPauseMs);
+    this.#timer = setTimeout(() => this.start(read), pauseMs);
   }
 
   /** refresh reads the loaded pages again, and shows the old ones meanwhile. */
