@@ -71,7 +71,7 @@ const (
 // operator has lost the rights. The audit log names the accounts concerned.
 type AdminServiceClient interface {
 	// ListAccounts lists the accounts whose names match a pattern, sorted by
-	// name.
+	// name. The account whose whole name is the pattern comes first.
 	ListAccounts(ctx context.Context, in *ListAccountsRequest, opts ...grpc.CallOption) (*ListAccountsResponse, error)
 	// ListLargestAccounts lists the accounts that store the most, largest first.
 	// It reads a small record of every account, and has no further pages.
@@ -159,7 +159,8 @@ type AdminServiceClient interface {
 	// Retry: safe.
 	ReleaseName(ctx context.Context, in *ReleaseNameRequest, opts ...grpc.CallOption) (*ReleaseNameResponse, error)
 	// ListRooms lists all rooms, or the rooms of one user, oldest first. Both
-	// lists include direct rooms.
+	// lists include direct rooms. The rooms whose whole key, name or display name
+	// is the pattern come before the other matches.
 	//
 	// Reasons: NO_SUCH_USER (NOT_FOUND).
 	ListRooms(ctx context.Context, in *ListRoomsRequest, opts ...grpc.CallOption) (*ListRoomsResponse, error)
@@ -448,7 +449,7 @@ func (c *adminServiceClient) ListSinks(ctx context.Context, in *ListSinksRequest
 // operator has lost the rights. The audit log names the accounts concerned.
 type AdminServiceServer interface {
 	// ListAccounts lists the accounts whose names match a pattern, sorted by
-	// name.
+	// name. The account whose whole name is the pattern comes first.
 	ListAccounts(context.Context, *ListAccountsRequest) (*ListAccountsResponse, error)
 	// ListLargestAccounts lists the accounts that store the most, largest first.
 	// It reads a small record of every account, and has no further pages.
@@ -536,7 +537,8 @@ type AdminServiceServer interface {
 	// Retry: safe.
 	ReleaseName(context.Context, *ReleaseNameRequest) (*ReleaseNameResponse, error)
 	// ListRooms lists all rooms, or the rooms of one user, oldest first. Both
-	// lists include direct rooms.
+	// lists include direct rooms. The rooms whose whole key, name or display name
+	// is the pattern come before the other matches.
 	//
 	// Reasons: NO_SUCH_USER (NOT_FOUND).
 	ListRooms(context.Context, *ListRoomsRequest) (*ListRoomsResponse, error)

@@ -1564,8 +1564,9 @@ type ListAccountsResponse struct {
 	// In the order that the method describes.
 	Accounts []*Account `protobuf:"bytes,1,rep,name=accounts,proto3" json:"accounts,omitempty"`
 	// The page_token of the next page. Empty only on the last page. A page
-	// without results can have a next page, because a call examines at most 500
-	// records.
+	// without results can have a next page, because the work of a call is
+	// limited. A search for names fills its page however many accounts there are,
+	// unless it passes hidden matches for more than a second.
 	NextPageToken string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -2085,7 +2085,7 @@ paths:
     post:
       summary: |-
         ListAccounts lists the accounts whose names match a pattern, sorted by
-        name.
+        name. The account whose whole name is the pattern comes first.
       operationId: AdminService_ListAccounts
       responses:
         "200":
@@ -2313,7 +2313,8 @@ paths:
     post:
       summary: |-
         ListRooms lists all rooms, or the rooms of one user, oldest first. Both
-        lists include direct rooms.
+        lists include direct rooms. The rooms whose whole key, name or display name
+        is the pattern come before the other matches.
       description: 'Reasons: NO_SUCH_USER (NOT_FOUND).'
       operationId: AdminService_ListRooms
       responses:
@@ -6467,8 +6468,9 @@ definitions:
         type: string
         description: |-
           The page_token of the next page. Empty only on the last page. A page
-          without results can have a next page, because a call examines at most 500
-          records.
+          without results can have a next page, because the work of a call is
+          limited. A search for names fills its page however many accounts there are,
+          unless it passes hidden matches for more than a second.
   raftchat.v1.ListMembersRequest:
     type: object
     properties:

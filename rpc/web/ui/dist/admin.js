@@ -399,14 +399,15 @@ page_token (	
 page_token (	"P
 SearchRoomsResponse 
 rooms (\v2.raftchat.v1.Room
-next_page_token (	"\x84
+next_page_token (	"\x9B
 ListMembersRequest
 \x07room_id (	
 	page_size (
 
 page_token (	%
 role (2.raftchat.v1.MemberRole
-\x07pattern (	"T
+\x07pattern (	
+\rmention_texts (	"T
 ListMembersResponse$
 \x07members (\v2.raftchat.v1.Member
 next_page_token (	"c

@@ -10,5 +10,5 @@
   temml: MIT
 */
 import "./client.js";
-import "./ui/chunk-XI7ZVPW3.js";
-export * from "./ui/index-OAQP3SWB.js";
+import "./ui/chunk-QEFGA2OO.js";
+export * from "./ui/index-AWG5CJDJ.js";

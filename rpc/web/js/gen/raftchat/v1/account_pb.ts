@@ -812,8 +812,9 @@ export type ListAccountsResponse = Message<"raftchat.v1.ListAccountsResponse"> &
 
   /**
    * The page_token of the next page. Empty only on the last page. A page
-   * without results can have a next page, because a call examines at most 500
-   * records.
+   * without results can have a next page, because the work of a call is
+   * limited. A search for names fills its page however many accounts there are,
+   * unless it passes hidden matches for more than a second.
    *
    * @generated from field: string next_page_token = 2;
    */

@@ -1177,7 +1177,7 @@ export const ListSinksResponseSchema: GenMessage<ListSinksResponse> = /*@__PURE_
 export const AdminService: GenService<{
   /**
    * ListAccounts lists the accounts whose names match a pattern, sorted by
-   * name.
+   * name. The account whose whole name is the pattern comes first.
    *
    * @generated from rpc raftchat.admin.v1.AdminService.ListAccounts
    */
@@ -1321,7 +1321,8 @@ export const AdminService: GenService<{
   },
   /**
    * ListRooms lists all rooms, or the rooms of one user, oldest first. Both
-   * lists include direct rooms.
+   * lists include direct rooms. The rooms whose whole key, name or display name
+   * is the pattern come before the other matches.
    *
    * Reasons: NO_SUCH_USER (NOT_FOUND).
    *

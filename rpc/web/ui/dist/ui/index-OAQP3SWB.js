@@ -1,1 +1,0 @@
-import{ab as g,bb as h,cb as i,db as j,eb as k,fb as l,q as a,r as b,s as c,u as d,w as e,ya as f}from"./chunk-XI7ZVPW3.js";export{g as ChatAdmin,h as ChatApp,j as ChatPopup,i as ChatRoom,k as ChatRoomList,l as ChatUnread,d as addStrings,b as configure,c as logout,f as registerCard,a as session,e as t};
