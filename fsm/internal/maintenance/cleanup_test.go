@@ -37,6 +37,7 @@ type fakeLeader struct {
 	commitTime time.Duration // of each proposal
 	inFlight   atomic.Int64  // proposals
 	reads      atomic.Int64  // records that views have read
+	isDeposed  atomic.Bool
 }
 
 // newEmptyLeader is newFakeLeader without the account and the room.
@@ -77,7 +78,7 @@ func (l *fakeLeader) View() (*state.View, error) {
 	return v, nil
 }
 
-func (l *fakeLeader) Leading() bool                      { return true }
+func (l *fakeLeader) Leading() bool                      { return !l.isDeposed.Load() }
 func (l *fakeLeader) Linearizable(context.Context) error { return nil }
 
 func (l *fakeLeader) ExpiryTime(context.Context) (time.Time, error) {

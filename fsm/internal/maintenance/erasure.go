@@ -72,21 +72,24 @@ func newEraser(c *Cleanup) *eraser {
 	return &eraser{cleanup: c, erasures: map[uint64]*erasure{}, pages: map[page]pageRead{}}
 }
 
+// reset forgets all progress, and frees its memory.
+func (e *eraser) reset() { *e = *newEraser(e.cleanup) }
+
 // run makes a pass every second while this node leads, until ctx ends. A pass
 // needs no linearizable read, because nothing undoes an erasure.
 func (e *eraser) run(ctx context.Context) {
 	replica := e.cleanup.replica
 	hasFailed := false
 	for range wait.Ticks(ctx, erasureInterval) {
-		// A former leader keeps its progress until the accounts are finished,
-		// so that frequent elections do not prevent a long erasure.
-		isLeading := replica.Leading()
-		if replica.Err() != nil || (!isLeading && len(e.erasures) == 0) {
+		// A follower can miss that an erasure has ended and another one of the
+		// same account has begun, so a former leader forgets its progress.
+		if !replica.Leading() || replica.Err() != nil {
+			e.reset()
 			continue
 		}
 
 		err := e.listAccounts()
-		if err == nil && isLeading {
+		if err == nil {
 			err = e.runPass(ctx)
 		}
 		if err != nil && !hasFailed && ctx.Err() == nil {
@@ -124,7 +127,7 @@ func (e *eraser) listAccounts() error {
 		return err
 	}
 	if len(accounts) == 0 {
-		*e = *newEraser(e.cleanup) // a map never shrinks
+		e.reset()
 		return nil
 	}
 

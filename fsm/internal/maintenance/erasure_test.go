@@ -121,7 +121,7 @@ func eraseRandomly(t *testing.T, seed uint64) {
 			if !slices.Contains(erased, account) {
 				expectErased(t, account, before, l.scan())
 				delete(atErasure, account)
-				for _, e := range erasers { // as eraser.run does within a second
+				for _, e := range erasers { // see TestEraser_LeadsAgain
 					delete(e.erasures, account)
 				}
 			}
@@ -303,6 +303,37 @@ func TestEraser_ImportsAndAnswers(t *testing.T) {
 
 	assert.NoError(t, newEraser(c).finishAccounts(t.Context()))
 	assert.Equal(t, 0, len(l.scan().owners))
+}
+
+// A leader is cut off during an erasure. Its successor finishes that erasure, a
+// bot posts to the user, and an operator erases the account again. The former
+// leader applies all this at once, and must not continue the first erasure.
+func TestEraser_LeadsAgain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l, c := newFakeLeader(t)
+		l.addMember("bot")
+		must.Get(l.apply(state.Actor{}, &state.AdminUpdateAccount{Name: "bot", Kind: state.Bot}))
+		room := l.mustApply(&state.SendMessage{Target: state.ToUser("bot"), Text: "x"}).Room
+		l.erase(l.actor)
+
+		l.reject = func() bool { return true }
+		go newEraser(c).run(t.Context())
+		time.Sleep(erasureInterval * 3 / 2)
+		l.isDeposed.Store(true)
+		time.Sleep(erasureInterval)
+		synctest.Wait()
+
+		l.reject = nil
+		assert.NoError(t, newEraser(c).finishAccounts(t.Context()))
+		late := &state.SendMessage{Target: state.ToRoom(room), Text: "x"}
+		must.Get(l.apply(state.Actor{}, &state.PostMessage{Sender: "bot", Message: late}))
+		again := &state.AdminDeleteMessages{Room: room, Seqs: []uint64{1}, EraseDeletedSenders: true}
+		must.Get(l.apply(state.Actor{}, again))
+
+		l.isDeposed.Store(false)
+		time.Sleep(erasureInterval)
+		assert.Equal(t, 0, len(l.scan().owners))
+	})
 }
 
 // More accounts are erased than the leader can serve. An old erasure ends
