@@ -67,7 +67,6 @@ func TestLookUpMentions(t *testing.T) {
 
 // TestLookUpMentions_Failure: a lookup waits for a slow search, and reports one
 // that fails. If the application forbids the search, names are still found.
-// FindMentions cannot report a failure, and then also finds the names.
 func TestLookUpMentions_Failure(t *testing.T) {
 	const text = "@Jean-Luc, @jean's, @nobody, @everyone, @Li Na"
 	search := []string{chatpb.RoomService_ListMembers_FullMethodName}
@@ -83,8 +82,8 @@ func TestLookUpMentions_Failure(t *testing.T) {
 		fails   bool
 	}{
 		"slow search":      {search, nil, []string{"jean-luc", "jean", "lina"}, false},
-		"failed search":    {search, unavailable, names, true},
-		"all fails":        {both, unavailable, words, true},
+		"failed search":    {search, unavailable, nil, true},
+		"all fails":        {both, unavailable, nil, true},
 		"forbidden search": {search, errors.New("no"), names, false},
 		"all is forbidden": {both, status.Error(codes.PermissionDenied, "no"), words, false},
 	} {
@@ -117,10 +116,44 @@ func TestLookUpMentions_Failure(t *testing.T) {
 					assert.NoError(t, err)
 					assert.Equal(t, tt.want, got)
 				}
+			})
+		})
+	}
+}
 
-				got, everyone := jean.FindMentions(ctx, to, text) //nolint:staticcheck // Released programs call it.
-				assert.Equal(t, tt.want, got)
-				assert.True(t, everyone)
+// TestFindMentions_Fallback: if the search among the members takes too long,
+// names are still found exactly. If no call responds, each word counts as a
+// name. Neither case holds up the message for more than 3 s.
+func TestFindMentions_Fallback(t *testing.T) {
+	const (
+		search = chatpb.RoomService_ListMembers_FullMethodName
+		read   = chatpb.AccountService_BatchGetAccounts_FullMethodName
+	)
+	for name, tt := range map[string]struct{ hanging, want []string }{
+		"no search": {[]string{search}, []string{"jean-luc", "jean"}},
+		"no answer": {[]string{search, read}, []string{"jean", "nobody"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := chattest.New(t, 1, chattest.WithOptions(func(_ int, o *chat.Options) {
+					o.Authorizer = func(ctx context.Context, a chat.Action) error {
+						if slices.Contains(tt.hanging, a.Method) {
+							<-ctx.Done()
+						}
+						return ctx.Err()
+					}
+				}))
+				jean := c.Client("jean")
+				c.Client("jean-luc")
+				room, err := jean.CreateRoom(t.Context(), "bridge")
+				assert.NoError(t, err)
+
+				start := time.Now()
+				//nolint:staticcheck // Released programs call it.
+				got, everyone := jean.FindMentions(t.Context(), client.ToRoom(room.ID), "@Jean-Luc, @jean's, @nobody, @everyone")
+				if !slices.Equal(got, tt.want) || !everyone || time.Since(start) > 3*time.Second {
+					t.Errorf("got %q and %t after %v, want %q", got, everyone, time.Since(start), tt.want)
+				}
 			})
 		})
 	}

@@ -31,8 +31,11 @@ const (
 	maxAccountsBatch = 100
 	maxNameRunes     = 64
 	maxMembersPage   = 500
-	guessTimeout     = 3 * time.Second
 	everyoneName     = "everyone"
+
+	// These are the time limits of Client.FindMentions.
+	memberSearchTimeout = 2 * time.Second
+	mentionTimeout      = 3 * time.Second
 )
 
 // FindMentions returns the values of [Draft.Mentions] and
@@ -98,9 +101,18 @@ func FindMentions(text string, members []Account) (names []string, everyone bool
 // Errors: as for [Client.Members].
 func (c *Client) LookUpMentions(ctx context.Context, to Target, text string) (names []string, everyone bool, err error) {
 	ctx = c.bindLogin(ctx)
-	members, err := c.mentionCandidates(ctx, to, text)
+	possible, words := guessMentioned(text)
+
+	found, err := c.mentionCandidates(ctx, to, text)
 	if isForbidden(err) {
-		members = c.guessMentioned(ctx, text)
+		found = possible
+	} else if err != nil {
+		return nil, false, fmt.Errorf("look up mentions: %w", err)
+	}
+
+	members, err := c.readAccounts(ctx, found)
+	if isForbidden(err) {
+		members = words
 	} else if err != nil {
 		return nil, false, fmt.Errorf("look up mentions: %w", err)
 	}
@@ -115,28 +127,40 @@ func isForbidden(err error) bool {
 	return errors.Is(err, ErrNotAllowed) || (status.Code(err) == codes.PermissionDenied && !errors.Is(err, ErrNotMember))
 }
 
-// FindMentions is [Client.LookUpMentions] without the error. It waits for the
-// cluster as long as other calls do. If the lookup then fails, FindMentions
-// finds only names, and no display names.
+// FindMentions is like [Client.LookUpMentions], but returns within 3 s, and
+// without an error. If the search among the members fails or takes 2 s, names
+// are still found, but display names only among the members who were searched.
+// If no node responds, the word after each @ counts as a name.
 //
-// Deprecated: Use [Client.LookUpMentions], which reports such a failure.
+// Deprecated: Use [Client.LookUpMentions], which loses no mention silently.
 func (c *Client) FindMentions(ctx context.Context, to Target, text string) (names []string, everyone bool) {
-	ctx = c.bindLogin(ctx)
-	members, err := c.mentionCandidates(ctx, to, text)
+	ctx, cancel := context.WithTimeout(c.bindLogin(ctx), mentionTimeout)
+	defer cancel()
+	possible, words := guessMentioned(text)
+
+	searchCtx, cancelSearch := context.WithTimeout(ctx, memberSearchTimeout)
+	defer cancelSearch()
+	found, err := c.mentionCandidates(searchCtx, to, text)
 	if err != nil {
-		members = c.guessMentioned(ctx, text)
+		found = append(found, possible...)
+	}
+
+	members, err := c.readAccounts(ctx, found)
+	if err != nil {
+		members = words
 	}
 	return FindMentions(text, members)
 }
 
-// mentionCandidates returns at least the members whom a text mentions.
-func (c *Client) mentionCandidates(ctx context.Context, to Target, text string) ([]Account, error) {
+// mentionCandidates returns at least the names of the members whom a text
+// mentions. With an error, it returns the names that it has found so far.
+func (c *Client) mentionCandidates(ctx context.Context, to Target, text string) ([]string, error) {
 	searches := mentionSearches(text)
 	if len(searches) == 0 {
 		return nil, nil
 	}
 	if to.user != "" {
-		return c.Accounts(ctx, to.user)
+		return []string{to.user}, nil
 	}
 	if to.key != "" {
 		room, err := c.RoomByKey(ctx, to.key)
@@ -179,7 +203,7 @@ func mentionSearches(text string) map[string][]string {
 }
 
 // searchMentioned returns the members that the result of mentionSearches finds.
-func (c *Client) searchMentioned(ctx context.Context, roomID string, searches map[string][]string) ([]Account, error) {
+func (c *Client) searchMentioned(ctx context.Context, roomID string, searches map[string][]string) ([]string, error) {
 	var names []string
 	for _, word := range slices.Sorted(maps.Keys(searches)) {
 		request := &chatpb.ListMembersRequest{
@@ -190,22 +214,20 @@ func (c *Client) searchMentioned(ctx context.Context, roomID string, searches ma
 		}
 		for m, err := range c.listMembers(ctx, request) {
 			if err != nil {
-				return nil, err
+				return names, err
 			}
 			if m.Name != "" {
 				names = append(names, m.Name)
 			}
 		}
 	}
-	return c.readAccounts(ctx, names)
+	return names, nil
 }
 
-// guessMentioned replaces the search among the members. It returns the accounts
-// whose names follow a sign. If it cannot read accounts either, the word after
-// each sign counts as a name. The cluster drops those who are not members.
-func (c *Client) guessMentioned(ctx context.Context, text string) []Account {
-	var possible []string
-	var words []Account
+// guessMentioned returns what replaces the calls of a lookup. The possible names
+// after the signs replace the search among the members, and the word after each
+// sign replaces the accounts. The cluster drops those who are not members.
+func guessMentioned(text string) (possible []string, words []Account) {
 	scanMentions(text, func(rest []rune) int {
 		n := 1
 		lacksSpaces := !isWordRune(rest[0]) // the script has none between words
@@ -216,14 +238,7 @@ func (c *Client) guessMentioned(ctx context.Context, text string) []Account {
 		possible = append(possible, possibleNames(rest)...)
 		return 0
 	})
-
-	ctx, cancel := context.WithTimeout(ctx, guessTimeout)
-	defer cancel()
-	accounts, err := c.readAccounts(ctx, possible)
-	if err != nil {
-		return words
-	}
-	return accounts
+	return possible, words
 }
 
 // readAccounts is [Client.Accounts] for any number of names, which it reorders.
