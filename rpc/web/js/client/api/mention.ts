@@ -1,5 +1,6 @@
 // rpc/client/mention.go has the same rule. rpc/client/testdata/mentions.json
 // tests both.
+import { timeoutSignal } from "../base/abort.ts";
 import type { Client } from "./client.ts";
 import { reason } from "../base/errors.ts";
 import { nextLiteralOrSign } from "../base/literal.ts";
@@ -11,6 +12,10 @@ const maxPatternLength = 32;
 const maxBatch = 100;
 const pageSize = 500;
 const maxUniqueNameLength = 64;
+
+// These are the time limits of findRoomMentions.
+const searchTimeoutMs = 2000;
+const timeoutMs = 3000;
 
 type Named = { name: string; displayName?: string; nameIsId?: boolean };
 
@@ -75,13 +80,33 @@ export function findMentions(text: string, members: readonly Named[], chosen: re
 }
 
 /**
- * findRoomMentions applies {@link findMentions} to the members of a room. It
+ * lookUpMentions applies {@link findMentions} to the members of a room. It
  * makes one search for each different word after an @, so a text without @
  * needs no call. It fails like any other call, because a message without its
  * mentions would not notify those whom it names.
  *
- * If the application forbids the user to search the members, findRoomMentions
+ * If the application forbids the user to search the members, lookUpMentions
  * finds only names, and no display names.
+ */
+export async function lookUpMentions(
+  client: Client,
+  roomId: string,
+  text: string,
+  chosen: readonly Named[] = [],
+): Promise<Mentions> {
+  const { searches, possible, guesses } = planLookup(text);
+  const names = await searchMembers(client, roomId, searches, []).catch(ifForbidden(possible));
+  const accounts = await readAccounts(client, names).catch(ifForbidden(guesses));
+  return findMentions(text, accounts, chosen);
+}
+
+/**
+ * findRoomMentions is like {@link lookUpMentions}, but returns within 3 s, and
+ * never fails. If the search among the members fails or takes 2 s, names are
+ * still found, but display names only among the members who were searched. If
+ * no node responds, the word after each @ counts as a name.
+ *
+ * @deprecated Use {@link lookUpMentions}, which loses no mention silently.
  */
 export async function findRoomMentions(
   client: Client,
@@ -89,6 +114,22 @@ export async function findRoomMentions(
   text: string,
   chosen: readonly Named[] = [],
 ): Promise<Mentions> {
+  const { searches, possible, guesses } = planLookup(text);
+  const signal = timeoutSignal(timeoutMs);
+
+  const found: string[] = [];
+  const search = searchMembers(client, roomId, searches, found, timeoutSignal(searchTimeoutMs));
+  const names = await search.catch(() => [...found, ...possible]);
+  const accounts = await readAccounts(client, names, signal).catch(() => guesses);
+  return findMentions(text, accounts, chosen);
+}
+
+/**
+ * planLookup returns the searches for a text, and what replaces the calls: the
+ * possible names replace the searches, and the guesses replace the accounts.
+ * The cluster drops the names of those who are not members.
+ */
+function planLookup(text: string) {
   const searches = new Map<string, string[]>(); // the texts after the signs, by their first word
   const possible: string[] = [];
   const guesses: Named[] = [];
@@ -103,11 +144,7 @@ export async function findRoomMentions(
     possible.push(...possibleNames(rest));
     return 0;
   });
-
-  // The cluster drops the guessed names of those who are not members.
-  const names = await searchMembers(client, roomId, searches).catch(ifForbidden(possible));
-  const accounts = await readAccounts(client, [...new Set(names)]).catch(ifForbidden(guesses));
-  return findMentions(text, accounts, chosen);
+  return { searches, possible, guesses };
 }
 
 /** ifForbidden replaces the result of a call that the application forbids. */
@@ -118,12 +155,18 @@ function ifForbidden<T>(fallback: T) {
   };
 }
 
-async function searchMembers(client: Client, roomId: string, searches: Map<string, string[]>): Promise<string[]> {
-  const names: string[] = [];
+/** searchMembers appends to names, so that they outlast a failure. */
+async function searchMembers(
+  client: Client,
+  roomId: string,
+  searches: Map<string, string[]>,
+  names: string[],
+  signal?: AbortSignal,
+): Promise<string[]> {
   for (const [pattern, mentionTexts] of searches) {
     let pageToken = "";
     do {
-      const page = await client.rooms.listMembers({ roomId, pattern, mentionTexts, pageSize, pageToken });
+      const page = await client.rooms.listMembers({ roomId, pattern, mentionTexts, pageSize, pageToken }, { signal });
       for (const { name } of page.members) if (name) names.push(name);
       pageToken = page.nextPageToken;
     } while (pageToken);
@@ -131,10 +174,11 @@ async function searchMembers(client: Client, roomId: string, searches: Map<strin
   return names;
 }
 
-async function readAccounts(client: Client, names: string[]): Promise<Named[]> {
+async function readAccounts(client: Client, found: string[], signal?: AbortSignal): Promise<Named[]> {
+  const names = [...new Set(found)];
   const all: Named[] = [];
   for (let i = 0; i < names.length; i += maxBatch) {
-    const { accounts } = await client.accounts.batchGetAccounts({ names: names.slice(i, i + maxBatch) });
+    const { accounts } = await client.accounts.batchGetAccounts({ names: names.slice(i, i + maxBatch) }, { signal });
     all.push(...accounts);
   }
   return all;

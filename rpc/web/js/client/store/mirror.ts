@@ -549,7 +549,7 @@ export class Mirror {
    * The mirror first uploads the files of the draft with MirrorOptions.upload.
    * Later messages to the same room wait, so that the order remains.
    *
-   * mentions is a result of findRoomMentions. The message waits for it in
+   * mentions is a result of lookUpMentions. The message waits for it in
    * outgoing. If it rejects or has no field mentions, or if the page is reloaded
    * first, the mirror looks up the mentions itself, and adds them to those of
    * the draft. That lookup is retried or rejected like the message.

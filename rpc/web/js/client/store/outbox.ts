@@ -1,7 +1,7 @@
 import { create, fromJson, fromJsonString, toJsonString, type MessageInitShape } from "@bufbuild/protobuf";
 import { anySignal, throwIfAborted } from "../base/abort.ts";
 import type { Client } from "../api/client.ts";
-import { findRoomMentions, maxMentions } from "../api/mention.ts";
+import { lookUpMentions, maxMentions } from "../api/mention.ts";
 import { ChatError, errorMetadata, reason } from "../base/errors.ts";
 import {
   AttachmentSchema,
@@ -278,7 +278,7 @@ export class Outbox {
    */
   async #lookUpMentions(key: string, { message: { request, pendingLookup } }: Sending, signal: AbortSignal) {
     const roomId = parseThreadKey(key)?.roomId ?? key;
-    const found = await retry(signal, () => findRoomMentions(this.#client, roomId, request.text));
+    const found = await retry(signal, () => lookUpMentions(this.#client, roomId, request.text));
     this.#complete(key, request, {
       mentions: [...new Set([...request.mentions, ...found.mentions])].slice(0, maxMentions),
       mentionsEveryone: pendingLookup!.mentionsEveryone ?? found.mentionsEveryone,

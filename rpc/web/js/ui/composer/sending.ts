@@ -1,7 +1,7 @@
 import {
   atCheckpoint,
   findMentions,
-  findRoomMentions,
+  lookUpMentions,
   MemberRole,
   timestampDate,
   type DraftMentions,
@@ -41,14 +41,14 @@ export function send(draft: Draft) {
   // It knows neither the user's choices nor the rules, so the draft has those.
   const known = allowedMentions(draft, findMentions(text, [], typed.chosen));
   const complete = async () => {
-    const mentions = lookUpMentions(draft, { ...typed, text }).catch(() => ({}));
+    const mentions = lookUpAllowed(draft, { ...typed, text }).catch(() => ({}));
     return { text: await replaceShortcodes(text), ...(await mentions) };
   };
   draft.mirror.send(draft.key, { text, replyTo: BigInt(replyTo), files: uploads, ...known }, complete(), checkpoint);
 }
 
-async function lookUpMentions(draft: Draft, { text, chosen }: Typed) {
-  return allowedMentions(draft, await findRoomMentions(session.client, draft.roomId, text, chosen));
+async function lookUpAllowed(draft: Draft, { text, chosen }: Typed) {
+  return allowedMentions(draft, await lookUpMentions(session.client, draft.roomId, text, chosen));
 }
 
 function allowedMentions(draft: Draft, { mentions, mentionsEveryone }: DraftMentions) {
@@ -79,7 +79,7 @@ export async function saveEdit(draft: Draft, edit: Edit) {
       throw new Error(t("editedElsewhere"));
     }
 
-    const mentions = await lookUpMentions(draft, { ...edit, text });
+    const mentions = await lookUpAllowed(draft, { ...edit, text });
     const attachments = withoutLinkPreview(old.attachments);
     const request = { roomId, seq, attachments, data, revision, text, ...mentions };
     const { message } = await messages.updateMessage(request, options);
