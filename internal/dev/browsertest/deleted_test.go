@@ -145,6 +145,29 @@ func TestDeletedRun_Live(t *testing.T) {
 	tab.sees(".row.run", "50 messages")
 }
 
+// TestDeletedRun_Refill: a list that deletions have emptied makes no call before
+// its random delay has passed, because all members would make that call.
+func TestDeletedRun_Refill(t *testing.T) {
+	pages.enter(t)
+	ann, ben, room := newPair(t)
+	room.fill(200, ben)
+	tab := ann.openRoom(room)
+	tab.sees(".row", "message 160")
+	tab.settle()
+	tab.run("%s", countingScript)
+	tab.run(`Math.random = () => 2000`) // The delay then lasts until endPeriod.
+
+	room.deleteRange(101, 200)
+	tab.sees(".row.run", "")
+	tab.misses(".row", "message 160")
+	tab.settle()
+	tab.expect(`calls.ListMessages ?? 0`, "0")
+
+	tab.run(`endPeriod()`)
+	tab.sees(".row.run", "100 messages")
+	tab.seesInView("message 100")
+}
+
 // TestDeletedRun_Unread: a read marker within a run puts the line for new
 // messages above the run, and moves on to the end of the last run.
 func TestDeletedRun_Unread(t *testing.T) {

@@ -17,7 +17,7 @@ import { formatUnread, t } from "../core/locale.ts";
 import { onLongPress } from "./longpress.ts";
 import { messageStyles, renderRow } from "../message/message.ts";
 import { listNames, nameText } from "../core/person.ts";
-import { isDirect, maySend, partnerOf, renderSign, title } from "../core/room.ts";
+import { isDirect, maySend, parentRoom, partnerOf, renderSign, title } from "../core/room.ts";
 import { mayInvite } from "../rooms/roomlist.ts";
 import { covers, lateTime, listRows } from "../message/rows.ts";
 import { PictureQueue } from "./pictures.ts";
@@ -29,6 +29,10 @@ import { limitTabStops } from "./tabstops.ts";
 
 /** Further messages are loaded this many pixels before an end of the list. */
 const loadDistance = 800;
+
+/** The milliseconds over which the members of a room spread their refills. */
+const refillTimePerMember = 5;
+const maxRefillTime = 30_000;
 
 /**
  * No event reports that the page has uncovered the list. While messages are
@@ -188,6 +192,8 @@ export class Timeline extends ChatElement {
   #clicked?: string; // #focused, if the mouse has been there
   #lateTimer = 0;
   #lookTimer = 0;
+  #refillTimer = 0;
+  #wasFilled = false; // since the last move
   #wasLost = false; // the connection, at the previous update
 
   /** Where the reader was when the element left the page. */
@@ -273,6 +279,7 @@ export class Timeline extends ChatElement {
   async #moveTo(seq?: bigint, margin?: Margin): Promise<HTMLElement | undefined> {
     const move = { seq };
     this.#move = move;
+    this.#allowRefill();
 
     const { mirror } = session;
     const { messages = [], complete, current } = this.#room ?? {};
@@ -460,11 +467,37 @@ export class Timeline extends ChatElement {
     const isFull = r.messages.length > fullWindow;
     const needsEarlier = !r.complete && view.scrollTop < loadDistance;
     const needsLater = !r.current && below < loadDistance;
-    if (!needsEarlier && !needsLater) return;
+    if (!needsEarlier && !needsLater) {
+      this.#wasFilled = true;
+      return;
+    }
     if (this.#failure || (isFull && !this.#leads)) return;
+
+    const hasCollapsed = this.#wasFilled && this.#scroller.isAtEnd && r.messages.some((m) => m.deletedRun);
+    if (hasCollapsed) return this.#refillLater();
 
     if (isFull) leaders.set(this.key, this);
     void this.#load(needsEarlier ? "loadEarlier" : "loadLater");
+  }
+
+  /**
+   * An erasure empties the lists of all members at the same moment, and each
+   * list then reads the whole run. So a list waits for a random time, which
+   * grows with the room. The pacer would let all make their first read together.
+   */
+  #refillLater() {
+    const members = Number(parentRoom(this.key)?.members ?? 0);
+    const delay = Math.random() * Math.min(members * refillTimePerMember, maxRefillTime);
+    this.#refillTimer ||= setTimeout(() => {
+      this.#allowRefill();
+      this.requestUpdate();
+    }, delay);
+  }
+
+  #allowRefill() {
+    clearTimeout(this.#refillTimer);
+    this.#refillTimer = 0;
+    this.#wasFilled = false;
   }
 
   get #leads(): boolean {
