@@ -6502,6 +6502,7 @@ definitions:
           the thousands of users whom the pattern "Al" matches. Spellings and hidden
           accounts are treated as for pattern. At most 200 texts of 1,024 bytes each.
           Older nodes ignore this field, so also set pattern, and check the results.
+          In JSON, they reject it like any unknown field.
   raftchat.v1.ListMembersResponse:
     type: object
     properties:
