@@ -10,5 +10,5 @@
   temml: MIT
 */
 import "./client.js";
-import "./ui/chunk-QEFGA2OO.js";
-export * from "./ui/index-AWG5CJDJ.js";
+import "./ui/chunk-45WHJYUQ.js";
+export * from "./ui/index-M6YQDU6I.js";
