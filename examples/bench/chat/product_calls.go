@@ -86,7 +86,10 @@ func (p *product) completeMention(ctx context.Context) error {
 }
 
 func (p *product) resolveMention(ctx context.Context) error {
-	names, _ := p.member.FindMentions(ctx, client.ToRoom(p.community), "thanks @"+newcomerName+", well done")
+	names, _, err := p.member.LookUpMentions(ctx, client.ToRoom(p.community), "thanks @"+newcomerName+", well done")
+	if err != nil {
+		return err
+	}
 	return expectEqual(names, newcomerID)
 }
 
