@@ -106,6 +106,7 @@ func (v *View) DryRun(c *Command, level uint32, nowMS int64) error {
 		maxLevel:         level,
 		cache:            newCache(cacheGenerationBytes),
 		recentOperations: &recentOperations{knownSince: math.MaxInt64},
+		names:            newNameCaches(),
 		importFilter:     importFilter{size: importFilterWords},
 	}
 	b := &Batch{state: s, meta: meta, hasSinks: meta.HasSinks}
