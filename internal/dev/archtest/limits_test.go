@@ -48,10 +48,11 @@ var (
 		"maxBatch":      {"web/js/client/store/calls.ts batchSize"},
 		"maxBatchAccounts": {
 			"client maxAccountsBatch", "web/js/client/api maxBatch",
-			"web/js/client/store/profiles.ts batchSize", "web/js/ui/composer maxBatch",
+			"web/js/client/store/profiles.ts batchSize", "web/js/ui/composer pageSize",
 		},
 		"maxFileURLs": {"client maxFileURLs", "web/js/client/api batchSize"},
 		"maxPageSize": {
+			"client maxMembersPage",
 			"web/js/client/api pageSize", "web/js/client/store/calls.ts pageSize", "web/js/ui/composer pageSize",
 		},
 		"maxRequestSize":      {"web/js/client/transport/socket.ts maxRequestBytes"},
