@@ -97,6 +97,7 @@ func (s plainScan) has(room, seq uint64) bool { return s.owners[place{room, seq}
 // stand for changing leaders. They restart, and their commands fail. When an
 // erasure is complete, a plain scan must find nothing that the account had.
 func TestEraser_Random(t *testing.T) {
+	heavy.Only(t)
 	randomized.Run(t, randomized.Seeds{Count: heavy.Choose(4, 8)}, func(t *testing.T, seed uint64) {
 		synctest.Test(t, func(t *testing.T) { eraseRandomly(t, seed) })
 	})
@@ -271,6 +272,7 @@ func TestEraser_NewestFirst(t *testing.T) {
 
 // An account can have more rooms than one step examines.
 func TestEraser_ManyRooms(t *testing.T) {
+	heavy.Only(t)
 	l, c := newFakeLeader(t)
 	l.send(l.actor, l.room, 1)
 	for range 2 * pageSize {

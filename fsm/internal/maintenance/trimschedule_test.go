@@ -7,6 +7,7 @@ import (
 
 	"github.com/alecthomas/assert/v2"
 
+	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/dev/must"
 	"example.com/chat/internal/dev/randomized"
 	"example.com/chat/internal/state"
@@ -78,6 +79,7 @@ func TestTrimSchedule_ClockGoesBack(t *testing.T) {
 // TestTrimSchedule_Random changes the retention and the leader, and sends a
 // message every minute. No message may stay longer than the API says.
 func TestTrimSchedule_Random(t *testing.T) {
+	heavy.Only(t)
 	rnd := randomized.Rand(t)
 	synctest.Test(t, func(t *testing.T) {
 		l, c := newFakeLeader(t)
