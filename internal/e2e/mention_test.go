@@ -150,7 +150,6 @@ func TestFindMentions_Fallback(t *testing.T) {
 
 				start := time.Now()
 				//nolint:staticcheck // Released programs call it.
-				//nolint:staticcheck // the deprecated method must keep working
 				got, everyone := jean.FindMentions(t.Context(), client.ToRoom(room.ID), "@Jean-Luc, @jean's, @nobody, @everyone")
 				if !slices.Equal(got, tt.want) || !everyone || time.Since(start) > 3*time.Second {
 					t.Errorf("got %q and %t after %v, want %q", got, everyone, time.Since(start), tt.want)
