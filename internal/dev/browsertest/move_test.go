@@ -253,7 +253,7 @@ func TestMoveTenant(t *testing.T) {
 		s.runTool(b, fmt.Sprintf("admin ensure-room acme:%d ann ben", i))
 	}
 	s.route("acme", "b")
-	must.Do(deleteMoved(ctx, a.Client, "acme", acme, nil))
+	must.Do(deleteTenant(ctx, a.Client, "acme", acme))
 	must.Do(setDisabled(ctx, a.Client, []string{"sam"}, false))
 
 	setOffline(t, ben, false)
@@ -314,15 +314,4 @@ func setDisabled(ctx context.Context, host *admin.Client, users []string, disabl
 		}
 	}
 	return nil
-}
-
-// deleteMoved deletes a tenant with the extra rooms that its export has listed.
-func deleteMoved(ctx context.Context, host *admin.Client, tenant string, users, extraRooms []string) error {
-	for _, id := range extraRooms {
-		_, err := host.DeleteRoom(ctx, &adminpb.DeleteRoomRequest{RoomId: id})
-		if err != nil && !errors.Is(err, client.ErrNoSuchRoom) {
-			return err
-		}
-	}
-	return deleteTenant(ctx, host, tenant, users)
 }

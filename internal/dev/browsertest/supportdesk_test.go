@@ -23,6 +23,7 @@ import (
 	"example.com/chat"
 	"example.com/chat/internal/dev/must"
 	"example.com/chat/rpc/admin"
+	"example.com/chat/rpc/admin/exporter"
 	"example.com/chat/rpc/adminpb"
 	"example.com/chat/rpc/chatpb"
 	"example.com/chat/rpc/client"
@@ -431,8 +432,21 @@ func exportUser(ctx context.Context, node *chat.Node, user string, w io.Writer) 
 }
 
 // deleteTenant deletes the users of a tenant, their direct and private rooms,
-// and the rooms whose keys begin with its ID and a colon.
+// the other rooms that only they use, and the rooms whose keys begin with its ID
+// and a colon.
 func deleteTenant(ctx context.Context, host *admin.Client, tenant string, users []string) error {
+	prefix := tenant + ":"
+	extraRooms, err := exporter.FindExtraRooms(ctx, host, exporter.Options{KeyPrefix: prefix, Users: users})
+	if err != nil {
+		return err
+	}
+	for _, id := range extraRooms {
+		_, err := host.DeleteRoom(ctx, &adminpb.DeleteRoomRequest{RoomId: id})
+		if err != nil && !errors.Is(err, client.ErrNoSuchRoom) {
+			return err
+		}
+	}
+
 	isPersonal := func(r *chatpb.Room) bool {
 		isMember := r.Role >= chatpb.MemberRole_MEMBER_ROLE_READER // not just invited or banned
 		return isMember && r.Key == "" && r.Kind != chatpb.RoomKind_ROOM_KIND_PUBLIC
@@ -449,7 +463,7 @@ func deleteTenant(ctx context.Context, host *admin.Client, tenant string, users 
 		}
 	}
 
-	return deleteRooms(ctx, host, "", func(r *chatpb.Room) bool { return strings.HasPrefix(r.Key, tenant+":") })
+	return deleteRooms(ctx, host, "", func(r *chatpb.Room) bool { return strings.HasPrefix(r.Key, prefix) })
 }
 
 // deleteRooms deletes the matching rooms of a user, or of the cluster for "".

@@ -71,8 +71,7 @@ type Summary struct {
 
 	// ExtraRooms has the IDs of the rooms that the export of a part has only
 	// because no outsider occurs in them, such as public and archived rooms.
-	// Delete them at the end of a move, because deleteTenant of the guide for
-	// users leaves them.
+	// [FindExtraRooms] returns them without an export.
 	ExtraRooms []string `json:"extra_rooms"`
 }
 
@@ -81,7 +80,7 @@ type Summary struct {
 type exporter struct {
 	Options
 	cluster *admin.Client
-	out     *output
+	out     *output // nil in FindExtraRooms
 	summary Summary
 
 	users  map[string]bool  // that have a line
@@ -118,6 +117,22 @@ func Export(ctx context.Context, cluster *admin.Client, name string, o Options) 
 		return e.summary, errors.Join(err, out.discard())
 	}
 	return e.summary, nil
+}
+
+// FindExtraRooms returns the IDs of the rooms that belong to a tenant although
+// their keys do not say so, such as the public rooms that only its users use.
+// Delete these rooms before the users, because they are found through the users;
+// see examples/docs/howto/users.md.
+//
+// The result is [Summary.ExtraRooms] of an export with the same options. The
+// function reads the messages of these rooms, but no files, and writes nothing.
+// cluster needs the same rights as for [Export].
+func FindExtraRooms(ctx context.Context, cluster *admin.Client, o Options) ([]string, error) {
+	e := &exporter{Options: o, cluster: cluster, users: map[string]bool{}}
+	if err := e.exportListedUsers(ctx); err != nil {
+		return nil, err
+	}
+	return e.summary.ExtraRooms, nil
 }
 
 // FileDir returns the directory in which [Export] puts the stored files of the
@@ -208,6 +223,10 @@ func (e *exporter) listRooms(ctx context.Context, user string) iter.Seq2[[]*chat
 }
 
 func (e *exporter) exportRooms(ctx context.Context, ids []string) error {
+	if e.out == nil {
+		return nil
+	}
+
 	for records, err := range e.readRooms(ctx, ids) {
 		if err != nil {
 			return err
@@ -286,6 +305,8 @@ func (e *exporter) exportUsers(ctx context.Context, names []string, keepDeleted 
 			if e.users[u.Name] || (u.Deleted && !keepDeleted) {
 				continue
 			}
+
+			e.users[u.Name] = true
 			if err := e.writeUser(ctx, u); err != nil {
 				return err
 			}
@@ -303,6 +324,9 @@ func (e *exporter) exportUsers(ctx context.Context, names []string, keepDeleted 
 func (e *exporter) endPage() error {
 	if e.Progress != nil {
 		e.Progress(e.summary)
+	}
+	if e.out == nil {
+		return nil
 	}
 	return e.out.err
 }

@@ -18,6 +18,10 @@ import (
 )
 
 func (e *exporter) writeUser(ctx context.Context, u *adminpb.ImportedUser) (err error) {
+	if e.out == nil {
+		return nil
+	}
+
 	l := &migration.Line{
 		User:    u.Name,
 		Deleted: u.Deleted,
@@ -48,7 +52,6 @@ func (e *exporter) writeUser(ctx context.Context, u *adminpb.ImportedUser) (err 
 	if !u.Deleted {
 		e.summary.Users++
 	}
-	e.users[u.Name] = true
 	e.out.write(l)
 	return nil
 }

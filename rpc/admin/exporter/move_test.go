@@ -119,15 +119,14 @@ func exportTenant(t *testing.T, from *admin.Client) (file string, summary export
 func (m move) finish() {
 	ctx := m.t.Context()
 	must.Do(setDisabled(ctx, m.to, m.locked, false))
-	must.Do(deleteMoved(ctx, m.from, "acme", acme, m.summary.ExtraRooms))
+	must.Do(deleteTenant(ctx, m.from, "acme", acme))
 	must.Do(setDisabled(ctx, m.from, []string{"sam"}, false))
 }
 
 func (m move) giveUp() {
 	ctx := m.t.Context()
 	must.Do(setDisabled(ctx, m.from, m.locked, false))
-	_, atTarget := exportTenant(m.t, m.to)
-	must.Do(deleteMoved(ctx, m.to, "acme", acme, atTarget.ExtraRooms))
+	must.Do(deleteTenant(ctx, m.to, "acme", acme))
 }
 
 // expectStaysDeleted imports the file again into a cluster that has deleted the
@@ -302,7 +301,7 @@ func TestMove_RoomIsLeft(t *testing.T) {
 		room := must.Get(a.Client("ann").CreateRoom(ctx, "lobby"))
 		must.Get(a.Client("ann").Send(ctx, client.ToRoom(room.ID), client.Draft{Text: "text-1"}))
 		m := copyTenant(t, a, b)
-		must.Do(deleteTenant(ctx, m.to, "acme", acme))
+		must.Get(m.to.DeleteAccount(ctx, &adminpb.DeleteAccountRequest{User: "ann", Erase: true}))
 		time.Sleep(time.Second)
 
 		file, _ := exportTenant(t, m.from)
@@ -359,13 +358,46 @@ func TestMove_OldFile(t *testing.T) {
 	})
 }
 
+// TestDeleteTenant_PublicRooms: the public rooms of a tenant go with it, unless
+// another tenant would lose something.
+func TestDeleteTenant_PublicRooms(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx := t.Context()
+		c := newCluster(t, 1)
+		host := c.Leader().Admin()
+		ann, gus := c.Client("ann"), c.Client("globex-gus")
+		writeAndLeave := func(user *client.Client, room client.Room) {
+			must.Get(user.Send(ctx, client.ToRoom(room.ID), client.Draft{Text: "hello"}))
+			must.Do(user.LeaveRoom(ctx, room.ID))
+		}
+
+		must.Get(ann.CreateRoom(ctx, "own"))
+		writeAndLeave(ann, must.Get(ann.CreateRoom(ctx, "abandoned")))
+		must.Get(ann.CreateRoom(ctx, "joined"))
+		must.Get(gus.JoinRoom(ctx, "joined"))
+		must.Get(ann.CreateRoom(ctx, "visited"))
+		writeAndLeave(gus, must.Get(gus.JoinRoom(ctx, "visited")))
+		must.Get(gus.CreateRoom(ctx, "foreign"))
+
+		for range 2 { // a retry deletes nothing more
+			assert.NoError(t, deleteTenant(ctx, host, "acme", acme))
+
+			var remaining []string
+			for _, room := range must.Get(host.ListRooms(ctx, &adminpb.ListRoomsRequest{})).Rooms {
+				remaining = append(remaining, room.Name)
+			}
+			assert.Equal(t, []string{"joined", "visited", "foreign"}, remaining)
+		}
+	})
+}
+
 // TestMove_Guide expects that the guides have the functions below.
 func TestMove_Guide(t *testing.T) {
 	read := func(name string) string { return string(must.Get(os.ReadFile(name))) }
 	guides := read("../../../examples/docs/howto/capacity.md") + read("../../../examples/docs/howto/users.md")
 	functions := regexp.MustCompile(`(?s)\nfunc (listEnabled|setDisabled|delete\w+)\(.*?\n}\n`).FindAllString(read("move_test.go"), -1)
 
-	assert.Equal(t, 5, len(functions))
+	assert.Equal(t, 4, len(functions))
 	for _, f := range functions {
 		assert.True(t, strings.Contains(guides, f), "no guide has%s", f)
 	}
@@ -396,20 +428,22 @@ func setDisabled(ctx context.Context, host *admin.Client, users []string, disabl
 	return nil
 }
 
-// deleteMoved deletes a tenant with the extra rooms that its export has listed.
-func deleteMoved(ctx context.Context, host *admin.Client, tenant string, users, extraRooms []string) error {
+// deleteTenant deletes the users of a tenant, their direct and private rooms,
+// the other rooms that only they use, and the rooms whose keys begin with its ID
+// and a colon.
+func deleteTenant(ctx context.Context, host *admin.Client, tenant string, users []string) error {
+	prefix := tenant + ":"
+	extraRooms, err := exporter.FindExtraRooms(ctx, host, exporter.Options{KeyPrefix: prefix, Users: users})
+	if err != nil {
+		return err
+	}
 	for _, id := range extraRooms {
 		_, err := host.DeleteRoom(ctx, &adminpb.DeleteRoomRequest{RoomId: id})
 		if err != nil && !errors.Is(err, client.ErrNoSuchRoom) {
 			return err
 		}
 	}
-	return deleteTenant(ctx, host, tenant, users)
-}
 
-// deleteTenant deletes the users of a tenant, their direct and private rooms,
-// and the rooms whose keys begin with its ID and a colon.
-func deleteTenant(ctx context.Context, host *admin.Client, tenant string, users []string) error {
 	isPersonal := func(r *chatpb.Room) bool {
 		isMember := r.Role >= chatpb.MemberRole_MEMBER_ROLE_READER // not just invited or banned
 		return isMember && r.Key == "" && r.Kind != chatpb.RoomKind_ROOM_KIND_PUBLIC
@@ -426,7 +460,7 @@ func deleteTenant(ctx context.Context, host *admin.Client, tenant string, users 
 		}
 	}
 
-	return deleteRooms(ctx, host, "", func(r *chatpb.Room) bool { return strings.HasPrefix(r.Key, tenant+":") })
+	return deleteRooms(ctx, host, "", func(r *chatpb.Room) bool { return strings.HasPrefix(r.Key, prefix) })
 }
 
 // deleteRooms deletes the matching rooms of a user, or of the cluster for "".

@@ -14,9 +14,9 @@ import (
 )
 
 // A move ends with deleteTenant of the guide for users. That deletes the rooms
-// with the tenant's prefix and the personal rooms of its users. It also erases the
-// users, and so their messages in all other rooms. The export of a part therefore
-// has each of these other rooms, or names it if an outsider occurs in it.
+// with the tenant's prefix, and the personal and extra rooms of its users. It also
+// erases the users, and so their messages in the rooms that they share with
+// outsiders. The export of a part has the former rooms, and names the latter.
 
 // part is the state of the export of a part.
 type part struct {
@@ -31,6 +31,14 @@ type part struct {
 }
 
 func (e *exporter) exportPart(ctx context.Context) error {
+	if err := e.exportListedUsers(ctx); err != nil || e.KeyPrefix == "" {
+		return err
+	}
+	return e.exportRoomsOf(ctx, "", e.hasPrefix)
+}
+
+// exportListedUsers exports Options.Users, and their rooms without the prefix.
+func (e *exporter) exportListedUsers(ctx context.Context) error {
 	if err := e.exportUsers(ctx, e.Users, false); err != nil {
 		return err
 	}
@@ -52,14 +60,11 @@ func (e *exporter) exportPart(ctx context.Context) error {
 		}
 	}
 
-	if err := p.exportOtherRooms(ctx); err != nil || e.KeyPrefix == "" {
-		return err
-	}
-	return e.exportRoomsOf(ctx, "", p.hasPrefix)
+	return p.exportOtherRooms(ctx)
 }
 
-func (p *part) hasPrefix(r *chatpb.Room) bool {
-	return p.KeyPrefix != "" && strings.HasPrefix(r.Key, p.KeyPrefix)
+func (e *exporter) hasPrefix(r *chatpb.Room) bool {
+	return e.KeyPrefix != "" && strings.HasPrefix(r.Key, e.KeyPrefix)
 }
 
 // isMember reports whether the user whose list has a room is its member, and not

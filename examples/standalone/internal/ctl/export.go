@@ -120,7 +120,7 @@ func (c *call) printExport(name string, s exporter.Summary, start time.Time) err
 	if more := len(s.LostFiles) - maxShownLines; more > 0 {
 		fmt.Fprintf(&text, "and %d more, which --json lists\n", more)
 	}
-	printAll(&text, "extra rooms, which deleteTenant leaves", s.ExtraRooms)
+	printAll(&text, "extra rooms, which only these users use", s.ExtraRooms)
 	printAll(&text, "shared rooms, which are not exported", s.SharedRooms)
 	printAll(&text, "some outsiders in these rooms", s.Outsiders[:min(len(s.Outsiders), maxShownLines)])
 	if s.Rooms == 0 && c.keyPrefix+c.userList != "" {
