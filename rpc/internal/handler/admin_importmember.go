@@ -57,8 +57,8 @@ func (c *importCall) addMembers(ctx context.Context) error {
 }
 
 // findReaders returns the room of the request, and the names of its members and
-// invited users. It omits the names if the request cannot show a message to
-// anybody.
+// invited users. A room can have a million of them, so it omits the names unless
+// the request needs them.
 func (c *importCall) findReaders(ctx context.Context) (room state.Room, readers map[string]bool, err error) {
 	readers = map[string]bool{}
 	add := func(m state.Member) bool {
@@ -72,8 +72,7 @@ func (c *importCall) findReaders(ctx context.Context) (room state.Room, readers 
 		var isNew bool
 		room, isNew, err = v.ImportRoom(c.command)
 		c.response.NewRoom = isNew && c.request.ValidateOnly && len(c.request.Users) == 0
-		showsHistory := len(c.request.Members)+len(c.request.OtherMembers) > 0 && room.LastSeq > 0
-		if err != nil || (len(c.request.Messages) == 0 && !showsHistory) {
+		if err != nil || !c.needsReaders(room) {
 			return err
 		}
 		if _, err = v.Members(room.ID, 0, 0, math.MaxInt, add); err == nil {
@@ -82,6 +81,19 @@ func (c *importCall) findReaders(ctx context.Context) (room state.Room, readers 
 		return err
 	})
 	return room, readers, err
+}
+
+func (c *importCall) needsReaders(room state.Room) bool {
+	r := c.request
+	showsHistory := len(r.Members)+len(r.OtherMembers) > 0 && room.LastSeq > 0
+	switch {
+	case len(r.Messages) == 0 && !showsHistory: // nobody gets to see a message
+		return false
+	case len(r.Members) > 0: // only the missing ones are proposed
+		return true
+	default: // for checkReaders
+		return r.RoomId == "" && room.Kind == state.PrivateRoom
+	}
 }
 
 // checkReaders returns an error if the room would show new messages to users
