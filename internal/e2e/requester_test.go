@@ -206,3 +206,30 @@ func TestRequester_Erasure(t *testing.T) {
 		}
 	})
 }
+
+// TestRequester_LatePost: what a bot says in its direct room is erased with the
+// other user, so it must not arrive after the erasure. A retry is no late post.
+func TestRequester_LatePost(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx := t.Context()
+		c := chattest.New(t, 1)
+		host := c.Leader().Admin()
+		must.Get(host.CreateAccount(ctx, &adminpb.CreateAccountRequest{Name: "bot", Kind: chatpb.AccountKind_ACCOUNT_KIND_BOT}))
+		direct := client.ToRoom(must.Get(c.Client("alice").OpenDirect(ctx, "bot")).ID)
+		notice := must.Get(host.Post(ctx, direct, client.Draft{Text: "a notice"}))
+		draft := client.Draft{Text: "12 Elm Road"}
+		first := must.Get(host.PostAs(ctx, "bot", direct, draft))
+
+		must.Get(host.DeleteAccount(ctx, &adminpb.DeleteAccountRequest{User: "alice", Erase: true}))
+		time.Sleep(2 * time.Minute)
+		for _, to := range []client.Target{direct, client.ToThread(notice.RoomID, notice.Seq)} {
+			_, err := host.PostAs(ctx, "bot", to, draft)
+			expectError(t, err, client.ErrNoSuchUser)
+		}
+
+		draft.OperationID = first.OperationID
+		if retry := must.Get(host.PostAs(ctx, "bot", direct, draft)); retry.Seq != first.Seq {
+			t.Errorf("the retry has the number %d, want %d", retry.Seq, first.Seq)
+		}
+	})
+}

@@ -194,6 +194,22 @@ func (v *View) IsAboveQuota(account uint64) bool {
 	return v.isAboveQuota(account, v.settings().GetQuotaBytes())
 }
 
+// IsPost reports whether a command is a PostMessage.
+func IsPost(c *Command) bool { return c.Kind == fsmpb.Kind_KIND_POST_MESSAGE }
+
+// PostsForDeletedUser reports whether the message of a PostMessage command would
+// belong to a deleted account; see erasedWith.
+func (v *View) PostsForDeletedUser(c *Command) (bool, error) {
+	var post PostMessage
+	if err := fsmpb.Unmarshal(c.Payload, &post); err != nil {
+		return false, err
+	}
+
+	parent := v.parentOf(v.room(post.Message.GetRoom()))
+	user := v.erasedWith(parent, &fsmpb.Message{Sender: v.accountID(post.Sender), Requester: c.GetRequester()})
+	return user != 0 && v.account(user).GetDeleted(), v.err
+}
+
 // erasedWith returns the account besides the sender whose erasure deletes a
 // message, or 0. parent is the room of the message or of its thread. All that a
 // bot says in its own direct room is about the other user, even without a

@@ -185,7 +185,8 @@ func (c *Client) Post(ctx context.Context, to client.Target, d client.Draft) (cl
 // towards the user's quota, and belongs to the user's export and erasure.
 // An empty sender posts without one.
 //
-// Errors: those of Post, and [client.ErrNoSuchUser].
+// Errors: those of Post, and [client.ErrNoSuchUser], also if a bot posts into its
+// direct room with a deleted user.
 func (c *Client) PostAs(ctx context.Context, sender string, to client.Target, d client.Draft) (client.Receipt, error) {
 	if d.OperationID == "" {
 		d.OperationID = newOperationID(ctx, c.conn)

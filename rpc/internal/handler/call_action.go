@@ -318,7 +318,10 @@ func (s *Service) prepareProposal(ctx context.Context, c *state.Command) (*state
 	}
 
 	s.setLimits(ctx, c)
-	return c, s.setRequester(ctx, c)
+	if err := s.setRequester(ctx, c); err != nil {
+		return nil, err
+	}
+	return c, s.markLatePost(c)
 }
 
 // proposalError returns the error of a call, for the outcome of a command from
