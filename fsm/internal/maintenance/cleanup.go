@@ -57,9 +57,12 @@ type Cleanup struct {
 // cannot wait for these passes, so eraser.run has a goroutine of its own.
 func (c *Cleanup) Run(ctx context.Context) {
 	var goroutines sync.WaitGroup
-	defer goroutines.Wait()
 	goroutines.Go(func() { newEraser(c).run(ctx) })
+	goroutines.Go(func() { c.runPasses(ctx) })
+	goroutines.Wait()
+}
 
+func (c *Cleanup) runPasses(ctx context.Context) {
 	var progress cleanupProgress
 	for range wait.Ticks(ctx, cleanupInterval) {
 		if !c.replica.Leading() || c.replica.Err() != nil {
