@@ -208,11 +208,15 @@ func NewServer(o Options) *Server {
 }
 
 // Start starts the exchange of presence, the sinks, the bots and the indexing
-// of words. The machine and the membership must have started.
+// of words and names. The machine and the membership must have started.
 func (s *Server) Start() {
 	s.presence.Start()
 	s.sinks.Start()
-	s.goroutines.Go(func() { _ = s.waitReady(s.ctx, 100*time.Millisecond) }) // Status has the error
+	s.goroutines.Go(func() {
+		if s.waitReady(s.ctx, 100*time.Millisecond) == nil { // Status has the error
+			s.handlers.CacheNames(s.ctx)
+		}
+	})
 	s.goroutines.Go(func() { s.options.Machine.Bucket.Run(s.ctx) })
 	s.goroutines.Go(s.updateLoop)
 	m := s.options.Machine

@@ -140,6 +140,22 @@ func isSameDisplayName(a, b *fsmpb.Profile) bool {
 
 func isSameRoomName(a, b *fsmpb.RoomDetails) bool { return a.DisplayName == b.DisplayName }
 
+// CacheAccountNames builds one block of the names of accounts, so that no search
+// needs to. number is 0 at first, and then the value of next from the previous
+// call. next is 0 at the end. fold is [NameQuery.Fold].
+//
+// The last block is left to the searches, because each new account drops it. A
+// small cluster has no other.
+func (v *View) CacheAccountNames(number uint64, fold func(name string) string) (next uint64, err error) {
+	if number >= v.meta.LastId/v.names.blockIDs {
+		return 0, v.err
+	}
+	if b := v.searchAccounts(&NameQuery{Fold: fold}).block(number); b != nil {
+		next = b.Next
+	}
+	return next, v.err
+}
+
 // block returns the block with a number, and builds it if necessary. It returns
 // nil after the last block, and after an error.
 func (s *nameSearch) block(number uint64) *namecache.Block {

@@ -1,6 +1,7 @@
 package state
 
 import (
+	"context"
 	"fmt"
 	"math"
 	"slices"
@@ -181,4 +182,34 @@ func TestNameSearch_OnlyOwnBlocks(t *testing.T) {
 
 	must.Get(h.newView().AccountsInRooms([]uint64{room}, 0, 9, nameContains("bob"), nil))
 	assert.Zero(t, h.state.names.accounts.Get(stranger.Account/4, math.MaxUint64))
+}
+
+// TestNameSearch_Canceled: a search that ends at any of its reads leaves no
+// incomplete block in the cache.
+func TestNameSearch_Canceled(t *testing.T) {
+	h := newHarness(t)
+	for i := range 9 {
+		h.addUser(fmt.Sprint("user", i))
+	}
+
+	for limit := 0; ; limit++ {
+		h.state.names = &nameCaches{blockIDs: 8, directReads: 1}
+		v := h.newView()
+		reads := 0
+		v.StopWhen(func() error {
+			reads++
+			if reads > limit {
+				return context.Canceled
+			}
+			return nil
+		})
+
+		_, err := v.Accounts("", 9, nameContains("8"), func(Account) bool { return true })
+		checkCachedNames(t, h.newView())
+		if reads <= limit {
+			assert.NoError(t, err)
+			return
+		}
+		assert.IsError(t, err, context.Canceled)
+	}
 }

@@ -2,9 +2,12 @@ package handler
 
 import (
 	"context"
+	"time"
 
+	"example.com/chat/internal/base/wait"
 	"example.com/chat/internal/state"
 	"example.com/chat/rpc/chatpb"
+	"example.com/chat/rpc/internal/text"
 )
 
 // accountSearch collects one page of ListAccounts.
@@ -132,4 +135,22 @@ func (s *accountSearch) findExactName(ctx context.Context) ([]*chatpb.Account, e
 	visibility := s.newVisibility(ctx)
 	found = omitHiddenUsers(ctx, visibility, method, found, (*chatpb.Account).GetName)
 	return found, visibility.Err()
+}
+
+// CacheNames reads the names of all accounts into memory, with at most half of
+// one CPU. Otherwise the first mention after each deployment would wait for that,
+// which takes seconds for a million accounts. It stops when ctx ends, and at an
+// error, because a search reads whatever is missing.
+func (s *Service) CacheNames(ctx context.Context) {
+	var next uint64
+	for {
+		start := time.Now()
+		err := s.withView(func(v *state.View) (err error) {
+			next, err = v.CacheAccountNames(next, text.FoldName)
+			return err
+		})
+		if err != nil || next == 0 || !wait.Sleep(ctx, time.Since(start)) {
+			return
+		}
+	}
 }

@@ -3,6 +3,7 @@ package handler
 import (
 	"context"
 	"math/bits"
+	"math/rand/v2"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -78,8 +79,11 @@ func (p *matchPage[T, P]) fill(ctx context.Context, after P, roundDown func(low,
 
 	p.work = 0 // the first round may have filled the cache of names
 	for err == nil && next != end && !p.isFull() {
+		// With rounds of a known size, an early end would tell the caller exactly
+		// how many hidden records match.
+		limit := maxExaminedRecords - rand.IntN(maxExaminedRecords/2)
 		after = next
-		next, err = p.readRound(ctx, after, maxExaminedRecords)
+		next, err = p.readRound(ctx, after, limit)
 
 		// The Authorizer may need minutes to reject all matches, and the client
 		// would give up. The match at next may be hidden, so it is no token.

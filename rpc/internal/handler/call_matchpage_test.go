@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -181,6 +182,25 @@ func TestMatchPage_OneRequest(t *testing.T) {
 	c.wantOnePage("zora", "")
 }
 
+// TestCacheNames: afterwards, the first search reads only the newest accounts
+// beyond what each search reads.
+func TestCacheNames(t *testing.T) {
+	c := newCrowd(t)
+	var records atomic.Int64
+	c.state.CountReads(&records)
+	search := func() int64 {
+		records.Store(0)
+		names, _ := c.searches()["ListAccounts"]("0700", "")
+		assert.Equal(t, "kim0700-hidden", names)
+		return records.Load()
+	}
+
+	c.CacheNames(t.Context())
+	first := search()
+	second := search()
+	assert.True(t, first-second < 600, "the searches read %d and %d records", first, second)
+}
+
 // TestMatchPage_CommonElsewhere: hidden matches do not end a page. If the
 // Authorizer is slow, a page ends in time, with a token that names nobody.
 func TestMatchPage_CommonElsewhere(t *testing.T) {
@@ -212,6 +232,51 @@ func TestMatchPage_CommonElsewhere(t *testing.T) {
 			assert.Equal(t, "kim0300-shownzed", found, method)
 		}
 	})
+}
+
+// TestMatchPage_EarlyEnd: the caller cannot predict after how many hidden matches
+// a slow page ends.
+func TestMatchPage_EarlyEnd(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCrowd(t)
+		var denials int
+		c.options.Authorizer = func(_ context.Context, a Action) error {
+			if a.Target == "" {
+				return nil
+			}
+			denials++
+			time.Sleep(5 * time.Millisecond)
+			return errors.New("another tenant")
+		}
+
+		counts := map[int]bool{}
+		for range 6 {
+			denials = 0
+			c.searches()["ListAccounts"]("kim", "")
+			counts[denials] = true
+		}
+		assert.True(t, len(counts) > 1, "each page ends after %d hidden matches", denials)
+	})
+}
+
+// TestMatchPage_Guests: the ID of a guest is secret, so it is in no page token.
+func TestMatchPage_Guests(t *testing.T) {
+	h := newTestHost(t, zap.NewNop())
+	var ctx context.Context
+	for _, user := range []Identity{{ID: "a", Guest: true}, {ID: "b"}, {ID: "c", Guest: true}, {ID: "d"}} {
+		ctx = must.Get(h.authenticateAs(user, "127.0.0.1"))
+	}
+
+	var names, tokens string
+	request := &chatpb.ListAccountsRequest{PageSize: 1}
+	for more := true; more; more = request.PageToken != "" {
+		page := must.Get(accountService{Service: h.Service}.ListAccounts(ctx, request))
+		request.PageToken = page.NextPageToken
+		names += joinNames(page.Accounts)
+		tokens += must.Get(parsePageRequest(0, page.NextPageToken)).after
+	}
+	assert.Equal(t, "bd", names)
+	assert.Equal(t, "b", tokens)
 }
 
 // TestMatchPage_Flood: searches for names wait in the queue of scans, which has
