@@ -28,7 +28,8 @@ type SearchQuery struct {
 
 // Search lists the messages that contain all words, in their text or in the
 // names of their attachments. The newest message is first, and the replies in a
-// thread are sorted at the place of their root message. An error ends the
+// thread are sorted at the place of their root message. For a user with more than
+// 2,000 rooms, only the recent messages are in this order. An error ends the
 // sequence.
 //
 // The beginning of a word is enough. Search ignores case, accents and

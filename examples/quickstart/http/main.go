@@ -19,8 +19,8 @@ func main() {
 	node, err := chat.New(chat.Options{
 		DataDir: "data/quickstart/http",
 
-		// Every user can list all users and public rooms. Remove this line if
-		// your users must not see each other, like the customers of a shop.
+		// Every user can list all users and public rooms. To hide users from
+		// each other, as in a shop, set an Authenticator instead.
 		PublicDirectory: true,
 	})
 	if err != nil {
