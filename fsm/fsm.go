@@ -307,6 +307,7 @@ func (m *Machine) NewMembership(o membership.Options) *membership.Membership {
 	o.Claim = m.claim
 	o.LeaderTime = m.Replica.LeaderTime
 	o.Faulty = func() bool { return m.Replica.DiskStall() != nil || wait.IsClosed(m.Done()) }
+	o.SnapshotBytes = m.Replica.SnapshotBytes
 	o.LowDisk = m.Jobs.Disk.UsageLimit
 	o.Backup = m.Backup.Progress
 	o.LeaderBackup = m.Backup.Follow

@@ -45,8 +45,8 @@ type contact struct {
 	caughtUpSince time.Time
 
 	// behindSince is the time since which the server has responded without
-	// keeping up, or zero. behindBy is the number of entries that the server
-	// lacked at that time.
+	// keeping up and without progress in a copy, or zero. behindBy is the number
+	// of entries that the server lacked at that time.
 	behindSince time.Time
 	behindBy    uint64
 
@@ -290,7 +290,7 @@ func (m *Membership) contactServer(s nodeinfo.Server, c contact, target uint64) 
 		if c.caughtUpSince.IsZero() {
 			c.caughtUpSince = c.lastResponse
 		}
-	case c.behindSince.IsZero():
+	case c.behindSince.IsZero() || info.Copying:
 		c.caughtUpSince = time.Time{}
 		c.behindSince = c.lastResponse
 		c.behindBy = max(m.options.Raft.Applied(), info.Applied) - info.Applied

@@ -34,6 +34,7 @@ func (m *Membership) probeLeaderLoop() {
 			m.leaderLink.recordCall(leader, start, err)
 			if err == nil {
 				m.progress.record(info.Applied)
+				m.recordCopyProgress(info.Applied)
 				m.recordReport(leader, info.Contacts)
 			}
 			if err == nil && m.options.LeaderBackup != nil {

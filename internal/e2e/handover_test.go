@@ -474,6 +474,18 @@ func TestHandover_SlowCopy(t *testing.T) {
 	})
 }
 
+// TestCopy_NoWarning: a new node does not warn of a copy that makes progress.
+func TestCopy_NoWarning(t *testing.T) {
+	heavy.Only(t)
+	runFleet(t, func(t *testing.T, f *fleet) {
+		_, successors := startSlowCopies(t, f)
+		for !successors[0].Status().Ready {
+			assert.False(t, hasFinding(successors[0].Status(), "SERVER_LAGS", fleetID(4)))
+			time.Sleep(time.Second)
+		}
+	})
+}
+
 // TestHandover_UnfinishedCopy is TestHandover_SlowCopy with too little time. The
 // old nodes and the new ones must say that the old disks are needed.
 func TestHandover_UnfinishedCopy(t *testing.T) {

@@ -146,6 +146,16 @@ func (r *Replica) Findings() []cluster.Finding {
 	return findings
 }
 
+// SnapshotBytes returns a number that rises while this node receives a
+// snapshot. It does not block.
+func (r *Replica) SnapshotBytes() int64 {
+	run := r.raft.Load()
+	if run == nil {
+		return 0
+	}
+	return run.replication.SnapshotBytes()
+}
+
 // recentSnapshots is the snapshot store for raft. Raft sends the newest
 // snapshot to followers, and refresh first replaces that snapshot if it is too
 // old.

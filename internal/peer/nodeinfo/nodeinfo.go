@@ -65,6 +65,9 @@ type Info struct {
 	// Draining is true if the node is shutting down.
 	Draining bool `json:"-"`
 
+	// Copying is true while a non-voter copies the data, and makes progress.
+	Copying bool `json:"-"`
+
 	// MayStop has, on the leader, the server IDs of the draining nodes that need
 	// not wait for a handover of their vote any longer.
 	MayStop []string `json:"-"`

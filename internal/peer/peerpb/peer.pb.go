@@ -1198,7 +1198,9 @@ type Node struct {
 	LeaseOverdue bool `protobuf:"varint,28,opt,name=lease_overdue,json=leaseOverdue,proto3" json:"lease_overdue,omitempty"`
 	// When the last lease that the node has read was written, in milliseconds
 	// since 1970. 0 if it has read none.
-	LeaseTimeMs   int64 `protobuf:"varint,29,opt,name=lease_time_ms,json=leaseTimeMs,proto3" json:"lease_time_ms,omitempty"`
+	LeaseTimeMs int64 `protobuf:"varint,29,opt,name=lease_time_ms,json=leaseTimeMs,proto3" json:"lease_time_ms,omitempty"`
+	// True while a non-voter copies the data, and makes progress.
+	Copying       bool `protobuf:"varint,30,opt,name=copying,proto3" json:"copying,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1434,6 +1436,13 @@ func (x *Node) GetLeaseTimeMs() int64 {
 		return x.LeaseTimeMs
 	}
 	return 0
+}
+
+func (x *Node) GetCopying() bool {
+	if x != nil {
+		return x.Copying
+	}
+	return false
 }
 
 // VoterContact is what the leader knows about a voter from its calls.
@@ -1876,7 +1885,7 @@ const file_raftchat_peer_v1_peer_proto_rawDesc = "" +
 	"\fProbeRequest\x12\x18\n" +
 	"\apadding\x18\x01 \x01(\fR\apadding\";\n" +
 	"\rProbeResponse\x12*\n" +
-	"\x04node\x18\x01 \x01(\v2\x16.raftchat.peer.v1.NodeR\x04node\"\x84\a\n" +
+	"\x04node\x18\x01 \x01(\v2\x16.raftchat.peer.v1.NodeR\x04node\"\x9e\a\n" +
 	"\x04Node\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\x12\x1b\n" +
@@ -1911,7 +1920,8 @@ const file_raftchat_peer_v1_peer_proto_rawDesc = "" +
 	"\tproposing\x18\x1a \x01(\bR\tproposing\x12:\n" +
 	"\bcontacts\x18\x1b \x03(\v2\x1e.raftchat.peer.v1.VoterContactR\bcontacts\x12#\n" +
 	"\rlease_overdue\x18\x1c \x01(\bR\fleaseOverdue\x12\"\n" +
-	"\rlease_time_ms\x18\x1d \x01(\x03R\vleaseTimeMs\"j\n" +
+	"\rlease_time_ms\x18\x1d \x01(\x03R\vleaseTimeMs\x12\x18\n" +
+	"\acopying\x18\x1e \x01(\bR\acopying\"j\n" +
 	"\fVoterContact\x12\x1b\n" +
 	"\tserver_id\x18\x01 \x01(\tR\bserverId\x12\x1d\n" +
 	"\n" +

@@ -33,6 +33,8 @@ type inbox struct {
 
 	heartbeatPending atomic.Bool // a copy of a heartbeat is waiting for raft
 
+	received snapshotCounter
+
 	watch      *leaderWatch
 	campaigner *campaigner
 }

@@ -70,13 +70,39 @@ func (i *inbox) installSnapshot(req *raft.InstallSnapshotRequest, data io.Reader
 		return &raft.InstallSnapshotResponse{RPCHeader: resp.RPCHeader, Term: resp.Term, Success: resp.Success}, nil
 	}
 
-	response, err = i.callRaft(req, data)
+	response, err = i.callRaft(req, i.received.count(req.Term, data))
 	if index, _ := i.lastSnapshot(); i.raft.AppliedIndex() < index {
 		// The snapshot has replaced the log, but a later step has failed. Raft
 		// would panic at the first entry that it believes to have.
 		i.restart()
 	}
 	return response, err
+}
+
+// SnapshotBytes returns a number that rises while this node receives a
+// snapshot. Only the first transfer of each leader counts, because a transfer
+// that fails again and again is no progress.
+func (t *Transport) SnapshotBytes() int64 { return t.inbox.received.bytes.Load() }
+
+// snapshotCounter has the result of [Transport.SnapshotBytes].
+type snapshotCounter struct {
+	term  uint64 // of the last transfer; the slot of the inbox guards it
+	bytes atomic.Int64
+}
+
+// count returns the reader for a transfer that begins.
+func (c *snapshotCounter) count(term uint64, data io.Reader) io.Reader {
+	if term == c.term {
+		return data
+	}
+	c.term = term
+	return io.TeeReader(data, c)
+}
+
+// Write counts the bytes.
+func (c *snapshotCounter) Write(p []byte) (int, error) {
+	c.bytes.Add(int64(len(p)))
+	return len(p), nil
 }
 
 // snapshotLock keeps a node's own snapshot apart from that of a leader. Raft
