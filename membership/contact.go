@@ -65,6 +65,10 @@ type contact struct {
 	// because the first call of this leader has not ended.
 	isAssumed bool
 
+	// firstReport is [nodeinfo.Info.Contacts] of the first response. Only the
+	// previous leader has any.
+	firstReport []nodeinfo.Contact
+
 	// next receives the contact after the running call. It is nil if no call
 	// runs.
 	next chan contact
@@ -155,17 +159,49 @@ func (m *Membership) recordReport(leader string, contacts []nodeinfo.Contact) {
 	}
 }
 
-// reportContacts returns [nodeinfo.Info.Contacts].
+// ownReport returns [nodeinfo.Info.Contacts].
+func (m *Membership) ownReport(servers []nodeinfo.Server) []nodeinfo.Contact {
+	report := m.reportContacts(servers)
+
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	hasJustLed := m.lastReport.leader == m.options.Self.ID && time.Since(m.lastReport.time) <= maxReportAge
+	if len(report) == 0 && hasJustLed {
+		return m.lastReport.contacts
+	}
+	return report
+}
+
+// reportContacts returns what this leader knows about the voters, and about the
+// non-voters for which a draining voter would wait.
 func (m *Membership) reportContacts(servers []nodeinfo.Server) (report []nodeinfo.Contact) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, s := range servers {
-		if c, ok := m.contacts[s.ServerID]; ok && s.Voter {
-			silence := time.Since(c.lastResponse)
+		c, ok := m.contacts[s.ServerID]
+		silence := time.Since(c.lastResponse)
+		isExpected := !c.info.Draining || c.lags || isAwaited(s, m.contacts)
+		isSuccessor := isExpected && !c.info.ReadReplica && silence < deadAfter
+		if ok && (s.Voter || isSuccessor) {
 			report = append(report, nodeinfo.Contact{ServerID: s.ServerID, Silence: silence, Unanswered: c.unanswered})
 		}
 	}
 	return report
+}
+
+// isAwaited returns [serverState.IsAwaited]. It does not use the leaderReport,
+// which is a second old, and so may name a standby that has stopped since.
+func isAwaited(s nodeinfo.Server, contacts map[string]contact) bool {
+	if s.Voter || contacts[s.ServerID].info.ServerID != "" {
+		return false
+	}
+
+	for _, c := range contacts {
+		if slices.ContainsFunc(c.firstReport, func(r nodeinfo.Contact) bool { return r.ServerID == s.ServerID }) {
+			return true
+		}
+	}
+	return false
 }
 
 // inheritContacts returns the contacts with which a new leader begins.
@@ -278,6 +314,9 @@ func (m *Membership) contactServer(s nodeinfo.Server, c contact, target uint64) 
 	}
 
 	_, now := m.options.Raft.Clock()
+	if c.info.ServerID == "" {
+		c.firstReport = info.Contacts
+	}
 	c.info = info
 	c.lastResponse = time.Now()
 	c.unanswered = 0

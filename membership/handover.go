@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"example.com/chat/internal/base/chaterr"
@@ -21,6 +22,10 @@ const (
 	// returnWait is how long a draining voter waits for a server that is down to
 	// return and take its vote.
 	returnWait = 2 * updateInterval
+
+	// maxOrdinaryWait is longer than a leader lets a voter wait unless a successor
+	// lacks data or is silent.
+	maxOrdinaryWait = 10 * time.Second
 
 	// handoverInterval is the pause between two calls of AwaitHandover to the
 	// leader, and between two rounds of the leader while a voter waits.
@@ -83,39 +88,48 @@ func mustAskLeader(servers []nodeinfo.Server, self nodeinfo.Info, removals []nod
 //
 // It gives up if ctx ends, and with [chaterr.ErrNoLeader] if no leader responds
 // for [Options.StallTimeout]. That is no error if the node has nothing to hand
-// over, or if all other servers stop, too.
+// over, or if all other servers stop, too, and it has waited for no successor.
 func (m *Membership) AwaitHandover(ctx context.Context) error {
 	if !m.MayHandOver() {
 		return nil
 	}
 
 	wasVoter := m.isVoter() // a demotion counts only when the leader confirms it
-	err := m.awaitPermission(ctx)
+	refusedFor, err := m.awaitPermission(ctx)
+	hasAwaitedSuccessor := refusedFor > maxOrdinaryWait
 	switch {
 	case !wasVoter && !m.isVoter():
 		return nil
-	case errors.Is(err, chaterr.ErrNoLeader) && m.isClusterStopping(ctx):
+	case m.Removed() != nil:
+		return nil
+	case hasAwaitedSuccessor && err == nil && m.isVoter() && m.takeCensus(ctx).staying == 0:
+		return errSuccessorsGone // a new leader may not know of them
+	case !hasAwaitedSuccessor && errors.Is(err, chaterr.ErrNoLeader) && m.isClusterStopping(ctx):
 		return nil
 	default:
 		return err
 	}
 }
 
-func (m *Membership) awaitPermission(ctx context.Context) error {
-	lastResponse := time.Now()
+// errSuccessorsGone wraps ErrNoLeader, because another attempt would not help.
+var errSuccessorsGone = fmt.Errorf("%w: the servers that were to take it have gone", chaterr.ErrNoLeader)
+
+// awaitPermission polls the leader. refusedFor is the time until the last refusal.
+func (m *Membership) awaitPermission(ctx context.Context) (refusedFor time.Duration, err error) {
+	start := time.Now()
 	for {
 		mayStop, err := m.askMayStop(ctx)
 		switch {
 		case mayStop || m.Removed() != nil:
-			return nil
+			return refusedFor, nil
 		case err == nil:
-			lastResponse = time.Now()
-		case time.Since(lastResponse) >= m.options.StallTimeout:
-			return chaterr.ErrNoLeader
+			refusedFor = time.Since(start)
+		case time.Since(start) >= refusedFor+m.options.StallTimeout:
+			return refusedFor, chaterr.ErrNoLeader
 		}
 
 		if !wait.Sleep(ctx, handoverInterval) {
-			return fmt.Errorf("no other server was ready to take it in time: %w", context.Cause(ctx))
+			return refusedFor, fmt.Errorf("no other server was ready to take it in time: %w", context.Cause(ctx))
 		}
 	}
 }
@@ -127,16 +141,45 @@ func (m *Membership) isVoter() bool {
 }
 
 // isClusterStopping reports whether each server drains, rejects calls, or is a
-// read replica. A server that is silent may still wait for the vote.
+// read replica. A server that is silent may still wait for the vote, unless this
+// node has itself let the quorum stop.
 func (m *Membership) isClusterStopping(ctx context.Context) bool {
+	found := m.takeCensus(ctx)
+	return found.staying == 0 && (found.silent == 0 || m.hasEndedQuorum.Load())
+}
+
+// census has the numbers of servers that a draining node has found.
+type census struct {
+	silent  int // neither respond nor reject the call
+	staying int // respond, do not drain, and are no read replicas
+}
+
+// takeCensus calls all servers concurrently, for at most updateInterval.
+func (m *Membership) takeCensus(ctx context.Context) (found census) {
 	ctx, cancel := context.WithTimeout(ctx, updateInterval)
 	defer cancel()
 
+	var mu sync.Mutex // guards found
+	var calls sync.WaitGroup
 	servers, _, _ := m.options.Raft.Servers() // none after raft was shut down
-	return !slices.ContainsFunc(servers, func(s nodeinfo.Server) bool {
-		info, works := m.checkServer(ctx, s)
-		return ctx.Err() != nil || (works && !info.Draining && !info.ReadReplica)
-	})
+	for _, s := range servers {
+		calls.Go(func() {
+			info, _ := m.checkServer(ctx, s) // a faulty server stays, too
+			responds := info.ServerID == s.ServerID
+			stays := responds && !info.Draining && !info.ReadReplica
+
+			mu.Lock()
+			defer mu.Unlock()
+			if !responds && ctx.Err() != nil {
+				found.silent++
+			}
+			if stays {
+				found.staying++
+			}
+		})
+	}
+	calls.Wait()
+	return found
 }
 
 // askMayStop asks the leader whether this node may stop.
@@ -168,7 +211,7 @@ func (m *Membership) isHandingOver(servers []nodeinfo.Server) bool {
 // non-voter always may. A voter may stop with its vote only when planChange has
 // nothing left to do.
 func findMayStop(servers []serverState, maxVoters int) (ids []string) {
-	isChanging := hasChangeLeft(servers, maxVoters)
+	isChanging := hasChangeLeft(expectSuccessors(servers, maxVoters), maxVoters)
 
 	// A server of which the leader knows nothing yet may be able to take the vote.
 	isAnyAssumed := slices.ContainsFunc(servers, func(s serverState) bool { return s.IsAssumed })
@@ -181,12 +224,48 @@ func findMayStop(servers []serverState, maxVoters int) (ids []string) {
 		switch {
 		case !s.Draining:
 		case s.Voter && (isChanging || isAnyAssumed):
+		case s.Voter && isOnlyCopyUnfinished(servers):
 		case s.Voter && isAnyDown && s.DrainingFor < returnWait:
 		default:
 			ids = append(ids, s.ServerID)
 		}
 	}
 	return ids
+}
+
+// isOnlyCopyUnfinished reports whether all servers that stay still lack data. A
+// single successor gets no vote, but an operator can recover the cluster from it.
+func isOnlyCopyUnfinished(servers []serverState) bool {
+	staying := filterServers(servers, serverState.stays)
+	lacksData := func(s serverState) bool { return !s.Voter && !s.Ready && (s.Answers || s.Lags) }
+	return len(staying) > 0 && countServers(staying, lacksData) == len(staying)
+}
+
+// expectSuccessors returns the servers as draining voters must see them if their
+// stop would end the quorum. A non-voter then counts as silent instead of stopped
+// if it was stopped during its copy, or if its stop is only a guess.
+func expectSuccessors(servers []serverState, maxVoters int) []serverState {
+	expected := slices.Clone(servers)
+	for i, s := range servers {
+		if !s.Voter && s.Draining && (s.Lags || s.IsAwaited) {
+			expected[i].Draining = false
+			expected[i].Answers = false
+		}
+	}
+
+	if findPatience(expected, maxVoters) == 0 {
+		return servers
+	}
+	return expected
+}
+
+// endsQuorum reports whether the voters that may stop leave no quorum behind.
+func endsQuorum(servers []serverState, mayStop []string) bool {
+	after := slices.Clone(servers)
+	for i, s := range servers {
+		after[i].Answers = s.Answers && !slices.Contains(mayStop, s.ServerID)
+	}
+	return toleratedFailures(after) < 0
 }
 
 // hasChangeLeft reports whether planChange has a step, or is going to have one

@@ -81,6 +81,29 @@ func TestAwaitHandover(t *testing.T) {
 	}
 }
 
+// TestAwaitHandover_SuccessorsGone: a voter that has waited for a successor reports
+// its failure, also if the leader ends, or if the next leader lets it stop.
+func TestAwaitHandover_SuccessorsGone(t *testing.T) {
+	for _, hasLeader := range []bool{true, false} {
+		synctest.Test(t, func(t *testing.T) {
+			start := time.Now()
+			m := newServerOfFour("b", func(_ context.Context, id string) (nodeinfo.Info, error) {
+				switch {
+				case time.Since(start) < time.Minute:
+					return nodeinfo.Info{ServerID: id}, nil
+				case id == "a" && hasLeader:
+					return nodeinfo.Info{ServerID: id, Draining: true, MayStop: []string{"b"}}, nil
+				default:
+					return nodeinfo.Info{}, errLost
+				}
+			})
+
+			m.AnnounceDrain()
+			assert.IsError(t, m.AwaitHandover(t.Context()), chaterr.ErrNoLeader)
+		})
+	}
+}
+
 // TestFindMayStop checks whether the first server asks the leader, and what the
 // leader responds.
 func TestFindMayStop(t *testing.T) {
@@ -98,6 +121,8 @@ func TestFindMayStop(t *testing.T) {
 		"A! B C df":         {true, true},
 		"A! B! C! dx ex":    {true, true},
 		"A! B! C! df ef":    {true, false},
+		"A! B! C! d~":       {true, false},
+		"A! B! C! d":        {true, true},
 		"A! b c":            {true, false},
 		"A! B c":            {true, false},
 		"A! B c~":           {true, false},

@@ -26,6 +26,8 @@ func (m *Membership) probeLeaderLoop() {
 	for range wait.Ticks(m.ctx, updateInterval) {
 		leader := m.options.Raft.Leader()
 		if addr, ok := m.options.AddressBook.serverAddr(leader); ok && leader != m.options.Self.ID {
+			m.hasEndedQuorum.Store(false)
+
 			start := time.Now()
 			ctx, cancel := context.WithTimeout(m.ctx, callTimeout)
 			info, err := m.options.Peers.ProbeLeader(ctx, leader, addr)

@@ -42,6 +42,9 @@ func (m *Membership) reconcileServers(servers []nodeinfo.Server, version uint64)
 	m.mu.Lock()
 	m.waitsFor = waitsFor
 	m.mayStop = findMayStop(states, maxVoters)
+	if toleratedFailures(states) >= 0 {
+		m.hasEndedQuorum.Store(endsQuorum(states, m.mayStop))
+	}
 	m.mu.Unlock()
 	if !ok {
 		return
@@ -120,6 +123,8 @@ func (m *Membership) serverStates(servers []nodeinfo.Server, leaving []string) (
 			LowDisk:     c.info.LowDisk,
 			Draining:    c.info.Draining,
 			DrainingFor: now.Sub(c.runs.end),
+			Lags:        c.lags,
+			IsAwaited:   isAwaited(s, contacts),
 			Flaps:       c.runs.flaps(now),
 			Zone:        c.info.Zone,
 		})

@@ -510,6 +510,72 @@ func TestHandover_UnfinishedCopy(t *testing.T) {
 	})
 }
 
+// TestHandover_SuccessorsStopInCopy: the old nodes must not report a success if
+// the new nodes were stopped before they had the data.
+func TestHandover_SuccessorsStopInCopy(t *testing.T) {
+	heavy.Only(t)
+	synctest.Test(t, func(t *testing.T) {
+		configure := func(o *chat.Options) {
+			o.MaxVoters = 3
+			o.DiskTimeout = time.Hour
+		}
+		c := chattest.New(t, 3, chattest.WithOptions(func(_ int, o *chat.Options) { configure(o) }))
+		successors := []*chattest.Node{c.Add(configure), c.Add(configure)}
+		c.WaitStable()
+
+		release := make(chan struct{})
+		defer close(release)
+		for _, n := range successors {
+			n.Options.Test.Disk.SetWriteFault(func() error { <-release; return nil })
+		}
+		c.Client("alice", c.Nodes[0])
+		time.Sleep(5 * time.Second)
+
+		for _, n := range successors {
+			must.Do(n.Drain(t.Context()))
+			c.Isolate(n)
+		}
+
+		old := []*chat.Node{c.Nodes[0].Node, c.Nodes[1].Node, c.Nodes[2].Node}
+		for _, err := range drainTogether(within(t, 8*time.Second), old) {
+			assert.IsError(t, err, chat.ErrHandoverFailed)
+		}
+	})
+}
+
+// TestHandover_SilentForNewLeader: a new leader must not assume that the
+// successors have stopped, just because they miss its first calls.
+func TestHandover_SilentForNewLeader(t *testing.T) {
+	heavy.Only(t)
+	runFleet(t, func(t *testing.T, f *fleet) {
+		old, _ := startSlowCopies(t, f)
+		forLinksToSuccessors(f.net.Cut)
+		follower := slices.IndexFunc(old, func(n *chat.Node) bool { return n.Status().Role != cluster.Leader })
+		must.Do(old[0].Admin().TransferLeadership(t.Context(), old[follower].Status().NodeID))
+
+		for _, err := range drainTogether(within(t, 8*time.Second), old) {
+			assert.IsError(t, err, chat.ErrHandoverFailed)
+		}
+	})
+}
+
+// TestHandover_AllVanish stops a whole cluster one by one, and each address
+// vanishes. The last voter must not take that for a partition.
+func TestHandover_AllVanish(t *testing.T) {
+	heavy.Only(t)
+	for size, pause := range map[int]time.Duration{4: 0, 5: 5 * time.Second} {
+		synctest.Test(t, func(t *testing.T) {
+			c := chattest.New(t, size)
+			for _, n := range slices.Backward(c.Nodes) {
+				assert.NoError(t, n.Drain(within(t, time.Minute)), "%s of %d", n.Name, size)
+				c.Isolate(n)
+				n.Stop()
+				time.Sleep(pause)
+			}
+		})
+	}
+}
+
 // TestHandover_DeadlineAfterShutdown: the deadline of Drain also counts if the
 // shutdown of the HTTP server has begun the drain. The standby needs 25 seconds.
 func TestHandover_DeadlineAfterShutdown(t *testing.T) {

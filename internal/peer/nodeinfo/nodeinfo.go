@@ -72,7 +72,8 @@ type Info struct {
 	// not wait for a handover of their vote any longer.
 	MayStop []string `json:"-"`
 
-	// Contacts has, on the leader, the results of its calls to the voters.
+	// Contacts has, on the leader, the results of its calls to the voters and to
+	// their possible successors. A former leader keeps them for a few seconds.
 	Contacts []Contact `json:"-"`
 
 	// MaxVoters is the largest number of voters that the node's options allow.

@@ -1191,7 +1191,8 @@ type Node struct {
 	LastIndex uint64 `protobuf:"varint,25,opt,name=last_index,json=lastIndex,proto3" json:"last_index,omitempty"`
 	// True while the node makes an attempt to form a cluster.
 	Proposing bool `protobuf:"varint,26,opt,name=proposing,proto3" json:"proposing,omitempty"`
-	// On the leader, the results of its calls to the voters.
+	// On the leader, the results of its calls to the voters and to their possible
+	// successors. A former leader keeps them for a few seconds.
 	Contacts []*VoterContact `protobuf:"bytes,27,rep,name=contacts,proto3" json:"contacts,omitempty"`
 	// True if the node can read the lease of the bucket, and the leader does not
 	// renew that lease.
@@ -1445,7 +1446,7 @@ func (x *Node) GetCopying() bool {
 	return false
 }
 
-// VoterContact is what the leader knows about a voter from its calls.
+// VoterContact is what the leader knows about a server from its calls.
 type VoterContact struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	ServerId string                 `protobuf:"bytes,1,opt,name=server_id,json=serverId,proto3" json:"server_id,omitempty"`
