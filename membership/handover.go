@@ -148,10 +148,21 @@ func (m *Membership) isClusterStopping(ctx context.Context) bool {
 	return found.staying == 0 && (found.silent == 0 || m.hasEndedQuorum.Load())
 }
 
+// QuorumNeedsCopy reports whether the voters that stay are no quorum, and a
+// successor makes progress with its copy. It calls all servers, which takes up to
+// a second.
+func (m *Membership) QuorumNeedsCopy(ctx context.Context) bool {
+	found := m.takeCensus(ctx)
+	return found.copying > 0 && found.stayingVoters <= found.voters/2
+}
+
 // census has the numbers of servers that a draining node has found.
 type census struct {
 	silent  int // neither respond nor reject the call
 	staying int // respond, do not drain, and are no read replicas
+	copying int // stay, and make progress with their copy
+
+	voters, stayingVoters int
 }
 
 // takeCensus calls all servers concurrently, for at most updateInterval.
@@ -165,21 +176,36 @@ func (m *Membership) takeCensus(ctx context.Context) (found census) {
 	for _, s := range servers {
 		calls.Go(func() {
 			info, _ := m.checkServer(ctx, s) // a faulty server stays, too
-			responds := info.ServerID == s.ServerID
-			stays := responds && !info.Draining && !info.ReadReplica
+			isSilent := info.ServerID == "" && ctx.Err() != nil
 
 			mu.Lock()
 			defer mu.Unlock()
-			if !responds && ctx.Err() != nil {
-				found.silent++
-			}
-			if stays {
-				found.staying++
-			}
+			found.add(s, info, isSilent)
 		})
 	}
 	calls.Wait()
 	return found
+}
+
+// add counts a server. info is its response, if any.
+func (c *census) add(server nodeinfo.Server, info nodeinfo.Info, isSilent bool) {
+	if server.Voter {
+		c.voters++
+	}
+	if isSilent {
+		c.silent++
+	}
+	if info.ServerID != server.ServerID || info.Draining || info.ReadReplica {
+		return
+	}
+
+	c.staying++
+	if server.Voter {
+		c.stayingVoters++
+	}
+	if info.Copying {
+		c.copying++
+	}
 }
 
 // askMayStop asks the leader whether this node may stop.

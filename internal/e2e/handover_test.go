@@ -474,6 +474,48 @@ func TestHandover_SlowCopy(t *testing.T) {
 	})
 }
 
+// TestHandover_CloseDuringCopy: without a deadline from the application, the old
+// nodes wait for the only copy, but not for one that has ended halfway.
+func TestHandover_CloseDuringCopy(t *testing.T) {
+	heavy.Only(t)
+	for _, want := range []error{nil, chat.ErrHandoverFailed} {
+		runFleet(t, func(t *testing.T, f *fleet) {
+			old, successors := startSlowCopies(t, f)
+			forLinksToSuccessors(func(a, b string) { f.net.SetBandwidth(a, b, 50_000) })
+			if want != nil {
+				time.AfterFunc(25*time.Second, func() { forLinksToSuccessors(f.net.Cut) })
+			}
+
+			start := time.Now()
+			errs := make(chan error, len(old))
+			for _, n := range old {
+				go func() { errs <- n.Close() }()
+			}
+			for range old {
+				assert.IsError(t, <-errs, want)
+			}
+
+			assert.True(t, time.Since(start) > 30*time.Second, "Close took only %v", time.Since(start))
+			if want == nil {
+				expectOneCluster(t, 10*time.Second, successors)
+			}
+		})
+	}
+}
+
+// TestHandover_CloseAfterFailure: Close leaves the rest of the grace period to the
+// backup, and does not wait for the successors again.
+func TestHandover_CloseAfterFailure(t *testing.T) {
+	heavy.Only(t)
+	runFleet(t, func(t *testing.T, f *fleet) {
+		old, _ := startSlowCopies(t, f)
+		grace := within(t, 15*time.Second)
+
+		drainTogether(grace, old)
+		assert.NoError(t, grace.Err())
+	})
+}
+
 // TestCopy_NoWarning: a new node does not warn of a copy that makes progress.
 func TestCopy_NoWarning(t *testing.T) {
 	heavy.Only(t)

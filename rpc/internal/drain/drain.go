@@ -29,7 +29,8 @@ import (
 const (
 	// closeTimeout limits the drain in Close. Together with the later steps, it
 	// stays below the 30 seconds after which Kubernetes kills a process, unless
-	// [fsm.Machine.FinishBackup] has to retry the upload of the only copy.
+	// [fsm.Machine.FinishBackup] has to retry the upload of the only copy, or
+	// extendForCopy applies.
 	closeTimeout = 20 * time.Second
 
 	// userTimeout is the time that users have to leave. File transfers end
@@ -69,7 +70,7 @@ type Options struct {
 }
 
 // Drainer drains one node. It is safe for concurrent use. Its goroutines are
-// Tunnels.Reverse and stepDownLoop.
+// Tunnels.Reverse, stepDownLoop and the watcher of extendForCopy.
 type Drainer struct {
 	options      Options
 	handover     *handover
@@ -114,9 +115,9 @@ func (d *Drainer) Drain(ctx context.Context) error {
 
 	// HandleServerShutdown may have begun, without knowing this deadline.
 	if d.started.Load() {
-		d.awaitHandover(ctx)
+		d.awaitHandover(ctx, applicationLimit)
 	}
-	err := d.drain(ctx)
+	err := d.drain(ctx, applicationLimit)
 	if err = errors.Join(d.handover.takeError(), err); err != nil {
 		return fmt.Errorf("chat: drain: %w", err)
 	}
@@ -124,8 +125,10 @@ func (d *Drainer) Drain(ctx context.Context) error {
 }
 
 // drain takes the steps of Drain once. ctx must end with Close.
-func (d *Drainer) drain(ctx context.Context) error {
+func (d *Drainer) drain(ctx context.Context, limit timeLimit) error {
 	if d.started.Swap(true) {
+		ctx, cancel := d.extendForCopy(ctx, limit)
+		defer cancel()
 		waitUntil(ctx, d.done)
 		return nil
 	}
@@ -145,7 +148,7 @@ func (d *Drainer) drain(ctx context.Context) error {
 	err := d.TransferLeadership(ctx)
 	d.goroutines.Go(d.stepDownLoop)
 	if o.Membership.MayHandOver() {
-		d.awaitHandover(ctx)
+		d.awaitHandover(ctx, limit)
 		err = d.TransferLeadership(ctx) // the first successor may have got its vote only now
 	}
 	o.Tunnels.StopAccepting()
@@ -153,9 +156,12 @@ func (d *Drainer) drain(ctx context.Context) error {
 	return cmp.Or(context.Cause(ctx), err)
 }
 
-func (d *Drainer) awaitHandover(ctx context.Context) {
+func (d *Drainer) awaitHandover(ctx context.Context, limit timeLimit) {
 	ctx, cancel := context.WithTimeout(ctx, timeForHandover(ctx))
 	defer cancel()
+	ctx, stop := d.extendForCopy(ctx, limit)
+	defer stop()
+
 	d.handover.await(ctx)
 }
 
@@ -181,7 +187,7 @@ func (d *Drainer) HandleServerShutdown() {
 	if d.options.Machine.Replica.Leading() {
 		wait.Sleep(ctx, shutdownSpread)
 	}
-	_ = d.drain(ctx) // Close tries again
+	_ = d.drain(ctx, defaultLimit) // Close tries again
 }
 
 // reverse keeps the node reachable without a listener, until Close.
@@ -297,6 +303,11 @@ func (d *Drainer) Close() (err error) {
 		d.cancel()
 	}
 
+	limit := defaultLimit
+	if d.isRequested.Load() {
+		limit = applicationLimit
+	}
+
 	// Errors are ignored: without a transfer the other nodes elect a leader,
 	// and clients retry their calls.
 	step := func(timeout time.Duration, run func(context.Context) error) {
@@ -304,10 +315,14 @@ func (d *Drainer) Close() (err error) {
 		defer cancel()
 		_ = run(ctx)
 	}
-	step(closeTimeout, d.drain)
+	step(closeTimeout, func(ctx context.Context) error { return d.drain(ctx, limit) })
 	step(transferTimeout, func(ctx context.Context) error { // if Drain has run out of time
 		err := d.TransferLeadership(ctx)
-		d.handover.await(ctx)
+
+		// After a long wait in Drain, the backup needs the time that is left.
+		if limit == defaultLimit || !d.handover.wasSlow.Load() {
+			d.handover.await(ctx)
+		}
 		return err
 	})
 	step(callTimeout, o.Service.Drain)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"go.uber.org/zap"
@@ -38,11 +39,56 @@ func timeForHandover(ctx context.Context) time.Duration {
 	return left - min(left/10, maxReserve)
 }
 
+// timeLimit says who has chosen the deadline of a drain.
+type timeLimit int
+
+const (
+	applicationLimit timeLimit = iota // the application, which has called Drain
+	defaultLimit                      // this package, which cannot know the grace period
+)
+
+// extendForCopy returns a context that ends with ctx. But a defaultLimit is only
+// a guess, and must not end a copy of what may be the only data. The context then
+// lasts until no such copy has been seen for defaultHandoverTime.
+func (d *Drainer) extendForCopy(ctx context.Context, limit timeLimit) (context.Context, context.CancelFunc) {
+	if limit == applicationLimit {
+		return context.WithCancel(ctx)
+	}
+
+	extended, cancel := context.WithCancelCause(d.ctx)
+	var watcher sync.WaitGroup
+	watcher.Go(func() {
+		waitUntil(extended, ctx.Done())
+		d.awaitCopy(extended)
+		cancel(context.Cause(ctx))
+	})
+	return extended, func() {
+		cancel(nil)
+		watcher.Wait()
+	}
+}
+
+// awaitCopy returns at once if the quorum needs no running copy. Otherwise it
+// allows for an interruption, and for the handover after the copy.
+func (d *Drainer) awaitCopy(ctx context.Context) {
+	var lastSeen time.Time
+	for ctx.Err() == nil {
+		if d.options.Membership.QuorumNeedsCopy(ctx) {
+			lastSeen = time.Now()
+		}
+		if time.Since(lastSeen) >= defaultHandoverTime {
+			return
+		}
+		wait.Sleep(ctx, time.Second)
+	}
+}
+
 // handover waits until the node's vote has moved. It reports a failure once to the
 // log, and once to the application. It is safe for concurrent use.
 type handover struct {
 	options Options
 	aborted <-chan struct{}
+	wasSlow atomic.Bool // an attempt has lasted for slowHandover
 
 	mu         sync.Mutex // guards the fields below
 	isOver     bool       // another attempt would not help
@@ -61,6 +107,7 @@ func (h *handover) await(ctx context.Context) {
 	}
 
 	warning := time.AfterFunc(slowHandover, func() {
+		h.wasSlow.Store(true)
 		o.Logger.Warn("this node waits until other servers have all data and its vote; "+
 			"if it is killed meanwhile, keep its disk", zap.String("dir", o.Machine.Dir.Path()))
 	})
