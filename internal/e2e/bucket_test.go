@@ -299,6 +299,30 @@ func TestBucket_AllCutOff(t *testing.T) {
 	}
 }
 
+// TestBucket_ReadOnlySuccessor shows a known limit, and its remedy: a successor
+// that cannot write to the bucket leads until an operator chooses another voter.
+func TestBucket_ReadOnlySuccessor(t *testing.T) {
+	heavy.Only(t)
+	synctest.Test(t, func(t *testing.T) {
+		c := startWithRoutes(t)
+		followers := c.Others(c.Leader())
+		reader, writer := followers[0], followers[1]
+		routeFaults["fails"](faultsOf(c.Leader()))
+		routeFaults["fails"](faultsOf(writer))
+		routeFaults["rejects writes"](faultsOf(reader))
+		time.Sleep(90 * time.Second)
+
+		faultsOf(writer).Heal()
+		time.Sleep(2 * time.Minute)
+		assert.Equal(t, reader.Name, c.Leader().Name)
+		assert.True(t, hasFinding(reader.Status(), "BUCKET_FAILS", reader.Name), "%v", reader.Status().Findings)
+
+		must.Do(reader.Admin().TransferLeadership(t.Context(), writer.Name))
+		time.Sleep(bucketCheckTime)
+		must.Get(uploadText(t, c.Client("alice", writer), "text"))
+	})
+}
+
 // TestBucket_NoSuccessorInCopy: a leader without the bucket does not give way to a
 // node that has only a copy of the bucket.
 func TestBucket_NoSuccessorInCopy(t *testing.T) {
