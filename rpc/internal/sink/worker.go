@@ -21,6 +21,11 @@ const (
 	// deliverTimeout is how long that call may make no progress.
 	deliverTimeout = time.Minute
 
+	// targetCallTime is about how long a call with several events should take at
+	// most. The position is committed only between calls, so the next leader
+	// repeats a whole call.
+	targetCallTime = 5 * time.Minute
+
 	// recoveredAfter is how long a call must make progress to end the finding about
 	// an earlier failure. The call itself may take hours.
 	recoveredAfter = 5 * time.Minute
@@ -126,6 +131,7 @@ func (w *worker) deliverNext() error {
 			}
 		}
 		w.term = term
+		w.limit = 1 // the previous leader may have left a backlog of slow events
 	}
 
 	applied := w.runner.options.State.Applied()
@@ -148,15 +154,18 @@ func (w *worker) deliverNext() error {
 		return events, err
 	})
 
+	nextLimit := 2 * w.limit
 	switch {
 	case err != nil:
 		return err
 	case !registered:
 		return w.register(w.runner.running)
 	case len(events) > 0:
+		start := time.Now()
 		if err := w.deliverBatch(events); err != nil {
 			return err
 		}
+		nextLimit = min(nextLimit, countFittingEvents(len(events), time.Since(start)))
 	}
 
 	w.failure.Store(nil)
@@ -170,11 +179,19 @@ func (w *worker) deliverNext() error {
 	}
 
 	w.delivered = last
-	w.limit = min(2*w.limit, w.size.Limit())
+	w.limit = min(nextLimit, w.size.Limit())
 	if time.Since(w.commitTime) >= commitInterval {
 		w.commitPosition()
 	}
 	return err
+}
+
+// countFittingEvents returns how many events fill targetCallTime at the speed of
+// the last call. It rounds up, so that the batches still grow for a sink that
+// needs as long for one event as for many.
+func countFittingEvents(events int, took time.Duration) int {
+	perEvent := max(took/time.Duration(events), time.Millisecond)
+	return int(targetCallTime/perEvent) + 1
 }
 
 // waitApplied waits until the log entry with this index is applied, or until
