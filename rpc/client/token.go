@@ -36,7 +36,8 @@ type login struct {
 	end context.CancelFunc
 
 	// The mu of the Client guards the fields below.
-	account string        // empty if the token came from an option
+	account string        // empty if unknown; see learnAccount
+	logouts int           // calls in progress that end this login
 	token   *sessionToken // the newest one; never nil
 }
 
@@ -79,6 +80,50 @@ func (c *Client) currentToken() *sessionToken {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.login.token
+}
+
+// beginLogout notes that a call is ending the login of ctx, until done is called.
+func (c *Client) beginLogout(ctx context.Context) (done func()) {
+	l := c.tokenFor(ctx).login
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	l.logouts++
+
+	return func() {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		l.logouts--
+	}
+}
+
+func (c *Client) isLoggingOut(ctx context.Context) bool {
+	l := c.tokenFor(ctx).login
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return l.logouts > 0
+}
+
+// learnAccount asks whose token the client has got from WithToken. A retried Login
+// needs that name, and cannot ask later, because its first attempt ends the session.
+// After a failure, the name stays unknown.
+func (c *Client) learnAccount(ctx context.Context) {
+	ctx = c.bindLogin(ctx)
+	token := c.tokenFor(ctx)
+
+	c.mu.Lock()
+	isKnown := token.login.account != ""
+	c.mu.Unlock()
+	if isKnown || token.value == "" || token.renewable {
+		return
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, maxResponseTimeout)
+	defer cancel()
+	if account, err := c.OwnAccount(ctx); err == nil {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		token.login.account = account.Name
+	}
 }
 
 // replaceToken runs a call that may replace the session. call gets the account

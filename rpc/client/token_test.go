@@ -5,6 +5,7 @@ import (
 	"errors"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -73,20 +74,67 @@ func TestToken_LoginDuringCall(t *testing.T) {
 	}
 }
 
+// The request or the response of a logout is slower than the next login.
 func TestToken_LateLogoutKeepsNextLogin(t *testing.T) {
-	runWithNode(t, func(t *testing.T, n *realNode) {
-		n.setFault(func(_ context.Context, method string, handle func() error) error {
-			if strings.HasSuffix(method, "/Logout") {
-				time.Sleep(time.Second)
-			}
-			return handle()
-		})
-		result := make(chan error)
-		go func() { result <- n.ann.Logout(t.Context()) }()
-		synctest.Wait()
+	for name, tt := range map[string]struct {
+		user              string
+		request, response time.Duration
+	}{
+		"other user":               {"bob", time.Second, 0},
+		"same user, late request":  {"ann", time.Second, 0},
+		"same user, late response": {"ann", 0, time.Second},
+	} {
+		t.Run(name, func(t *testing.T) {
+			runWithNode(t, func(t *testing.T, n *realNode) {
+				ctx := t.Context()
+				n.setFault(func(_ context.Context, method string, handle func() error) error {
+					if strings.HasSuffix(method, "/Logout") {
+						time.Sleep(tt.request)
+						defer time.Sleep(tt.response)
+					}
+					return handle()
+				})
+				result := make(chan error)
+				go func() { result <- n.ann.Logout(ctx) }()
+				synctest.Wait()
 
-		must.Get(n.ann.Login(t.Context(), "bob", password))
-		assert.NoError(t, <-result)
-		assert.NoError(t, errorOf(n.ann.OwnAccount(t.Context())))
-	})
+				must.Get(n.ann.Login(ctx, tt.user, password))
+				assert.NoError(t, <-result)
+				assert.NoError(t, errorOf(n.ann.OwnAccount(ctx)))
+			})
+		})
+	}
+}
+
+// A client has ann's token from an option, and the first response to its login is
+// lost. Its subscription continues as ann, whoever has logged in.
+func TestToken_FromOptionAndLoginRetried(t *testing.T) {
+	for _, user := range []string{"ann", "bob"} {
+		t.Run(user, func(t *testing.T) {
+			runWithNode(t, func(t *testing.T, n *realNode) {
+				ctx := t.Context()
+				c := must.Get(client.Dial(ctx, n.ann.Endpoints(),
+					client.WithToken(n.ann.Token()), client.WithDialer(n.Dialer("client"))))
+				defer func() { must.Do(c.Close()) }()
+				events := must.Get(c.Subscribe(ctx, client.SubscribeOptions{}))
+
+				var wasLost atomic.Bool
+				n.setFault(func(_ context.Context, method string, handle func() error) error {
+					err := handle()
+					if strings.HasSuffix(method, "/Login") && !wasLost.Swap(true) {
+						return errLost
+					}
+					return err
+				})
+				must.Get(c.Login(ctx, user, password))
+
+				sender := n.Dial()
+				must.Get(sender.Login(ctx, "ann", password))
+				must.Get(sender.Send(ctx, client.ToRoom(n.room), hello))
+				event, err := events.Next(ctx)
+				assert.NoError(t, err)
+				assert.Equal(t, client.MessageSent, event.Kind)
+			})
+		})
+	}
 }
