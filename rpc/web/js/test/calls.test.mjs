@@ -2,9 +2,14 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { create, toBinary } from "@bufbuild/protobuf";
 import { Client } from "../client/api/client.ts";
+import { ChatError } from "../client/base/errors.ts";
 import { Mirror } from "../client/store/mirror.ts";
 import { ErrorInfoSchema } from "../gen/google/rpc/error_details_pb.ts";
-import { LoginResponseSchema } from "../gen/raftchat/v1/account_pb.ts";
+import {
+  ExportAccountResponseSchema,
+  GetOwnAccountResponseSchema,
+  LoginResponseSchema,
+} from "../gen/raftchat/v1/account_pb.ts";
 import { SubscribeResponseSchema } from "../gen/raftchat/v1/event_pb.ts";
 import { SearchMessagesResponseSchema } from "../gen/raftchat/v1/message_pb.ts";
 import { ListRoomsResponseSchema } from "../gen/raftchat/v1/room_pb.ts";
@@ -12,16 +17,34 @@ import { ListRoomsResponseSchema } from "../gen/raftchat/v1/room_pb.ts";
 const encode = (schema, init) => toBinary(schema, create(schema, init));
 const respond = (body) => new Response(body, { headers: { "Content-Type": "application/proto" } });
 const lose = () => new Response("", { status: 502 });
+const loginAs = (name, token, replacedSession) =>
+  respond(encode(LoginResponseSchema, { token, account: { name }, replacedSession }));
+
+/** inTurn returns a handler that gives one response after the other. */
+function inTurn(...responses) {
+  return () => responses.shift();
+}
+
+function reject(reason) {
+  const value = Buffer.from(encode(ErrorInfoSchema, { domain: "chat", reason })).toString("base64");
+  const rejection = { code: "permission_denied", details: [{ type: "google.rpc.ErrorInfo", value }] };
+  return Response.json(rejection, { status: 403 });
+}
+
+function stream(init) {
+  const frame = encode(SubscribeResponseSchema, init);
+  const body = new ReadableStream({ start: (c) => c.enqueue(Uint8Array.of(0, 0, 0, 0, frame.length, ...frame)) });
+  return new Response(body, { headers: { "Content-Type": "application/connect+proto" } });
+}
 
 /** The responses of a working node, by the last part of the path. */
 const working = {
-  Login: () => respond(encode(LoginResponseSchema, { token: "bob", account: { name: "bob" } })),
+  Login: () => loginAs("bob", "bob"),
+  GetOwnAccount: () => respond(encode(GetOwnAccountResponseSchema, { account: { name: "ann" } })),
   SearchMessages: () => respond(encode(SearchMessagesResponseSchema, { messages: [{}, {}] })),
   Subscribe() {
     const events = ["c.5.0", "c.6.0"].map((cursor) => ({ cursor, kind: { case: "message", value: {} } }));
-    const frame = encode(SubscribeResponseSchema, { events, cursor: "c.6.0" });
-    const body = new ReadableStream({ start: (c) => c.enqueue(Uint8Array.of(0, 0, 0, 0, frame.length, ...frame)) });
-    return new Response(body, { headers: { "Content-Type": "application/connect+proto" } });
+    return stream({ events, cursor: "c.6.0" });
   },
 };
 
@@ -104,8 +127,75 @@ test("a login without a response has an unknown outcome", async () => {
 });
 
 test("a disabled account does not hide an earlier attempt", async () => {
-  const value = Buffer.from(encode(ErrorInfoSchema, { domain: "chat", reason: "ACCOUNT_DISABLED" })).toString("base64");
-  const rejection = { code: "permission_denied", details: [{ type: "google.rpc.ErrorInfo", value }] };
-  const responses = [lose(), Response.json(rejection, { status: 403 })];
-  await assert.rejects(newClient({ Send: () => responses.shift() }).messages.send({}), { reason: "UNKNOWN_OUTCOME" });
+  const client = newClient({ Send: inTurn(lose(), reject("ACCOUNT_DISABLED")) });
+  await assert.rejects(client.messages.send({}), { reason: "UNKNOWN_OUTCOME" });
+});
+
+test("a late logout keeps the next login of the same user", async () => {
+  for (const isRequestLate of [true, false]) {
+    const client = newClient({
+      Login: () => loginAs("ann", "next", isRequestLate),
+      Logout: () => login.then(() => (isRequestLate ? reject("UNAUTHENTICATED") : respond(""))),
+    });
+    const logout = client.logout();
+    const login = client.login("ann", "password");
+    await logout;
+    assert.equal(client.token, "next");
+  }
+});
+
+test("a retried login continues the work of a token from an option", async () => {
+  const client = newClient({ Login: inTurn(lose(), loginAs("ann", "next")) });
+  const results = client.search({});
+  await client.login("ann", "password");
+  await results.next();
+  assert.equal(await client.transport.session.successor("ann", new ChatError("UNAUTHENTICATED", "")), "next");
+});
+
+test("an aborted subscription reports no further signal or error", async (t) => {
+  const signals = ["a", "b"].map((name) => ({ kind: { case: "userSignal", value: { name } } }));
+  const first = new AbortController();
+  const onSignal = t.mock.fn(() => first.abort());
+  const client = newClient({ Subscribe: inTurn(stream({ signals, cursor: "c.6.0" }), lose()) });
+  await client.events({ signal: first.signal, onSignal }).next();
+
+  const second = new AbortController();
+  const onError = t.mock.fn();
+  await client.events({ cursor: "c.6.0", signal: second.signal, onLive: () => second.abort(), onError }).next();
+
+  assert.deepEqual([onSignal.mock.callCount(), onError.mock.callCount()], [1, 0]);
+});
+
+test("an aborted upload reports no further progress", async (t) => {
+  const closed = new AbortController();
+  const onProgress = t.mock.fn();
+  const { files } = newClient({ files: () => closed.abort() });
+  await assert.rejects(files.upload(new Blob(["a"]), { signal: closed.signal, onProgress }), { name: "AbortError" });
+  assert.equal(onProgress.mock.callCount(), 0);
+});
+
+test("an upload does not begin as the next user", async (t) => {
+  const files = t.mock.fn(() => Response.json({}));
+  const client = newClient({ files });
+  const upload = client.files.upload(new Blob(["a"]));
+  client.transport.session.start("bob", "bob"); // while the metadata is removed
+  await assert.rejects(upload, { reason: "UNAUTHENTICATED" });
+  assert.equal(files.mock.callCount(), 0);
+});
+
+test("a lost attempt does not hide the rejection of an upload", async () => {
+  const { files } = newClient({ files: inTurn(lose(), reject("NO_SPACE")) });
+  await assert.rejects(files.upload(new Blob(["a"])), { reason: "NO_SPACE" });
+});
+
+test("an export reads no page and no file as the next user", async () => {
+  const account = { kind: { case: "account", value: { avatarUri: "chat-file:avatar" } } };
+  for (const page of [{ nextPageToken: "2" }, { records: [account] }]) {
+    const pages = inTurn(respond(encode(ExportAccountResponseSchema, page)), respond(""));
+    const client = newClient({
+      ExportAccount: () => client.login("bob", "password").then(pages),
+      avatar: () => reject("NO_SUCH_FILE"),
+    });
+    await assert.rejects(client.exportZip(), { reason: "UNAUTHENTICATED" });
+  }
 });

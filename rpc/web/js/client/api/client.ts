@@ -23,7 +23,7 @@ import { Session } from "../transport/session.ts";
 import { canShare, SharedStream, subscribeShared, type Subscribe } from "../transport/sharedstream.ts";
 import { SignalRequest, toPresenceUsers } from "../base/signals.ts";
 import { subscribe, type SubscriptionOptions } from "../transport/subscription.ts";
-import { FailoverTransport } from "../transport/transport.ts";
+import { FailoverTransport, maxResponseTimeout } from "../transport/transport.ts";
 import { MessageWriter, type StreamDraft, type StreamTarget } from "./writer.ts";
 
 /** Options configures a {@link Client}. */
@@ -297,7 +297,20 @@ export class Client {
 
   /** login starts a session, which all later calls use. */
   async login(name: string, password: string): Promise<Account> {
+    const { token, account, source } = this.#session;
+    if (token && !account && !source) await this.#learnAccount(token);
+
     return this.#startSession(await this.accounts.login({ name, password }));
+  }
+
+  /**
+   * #learnAccount asks whose token the client has got from its options. A
+   * retried login needs that name, and cannot ask later, because its first
+   * attempt ends the session. After a failure, the name stays unknown.
+   */
+  async #learnAccount(token: string) {
+    const own = await this.accounts.getOwnAccount({}, { timeoutMs: maxResponseTimeout }).catch(() => {});
+    if (own?.account && token === this.token) this.#session.account = own.account.name;
   }
 
   /**
@@ -416,7 +429,9 @@ export class Client {
       queueMicrotask(() => {
         if (o.signal?.aborted) return;
         if (isNewStream) o.onStream?.();
-        for (const signal of signals) if (request.includes(signal)) o.onSignal?.(signal);
+        for (const signal of signals) {
+          if (!o.signal?.aborted && request.includes(signal)) o.onSignal?.(signal);
+        }
       }),
     );
     request.update({ roomSignals: !!o.onSignal });
@@ -461,7 +476,10 @@ export class Client {
         ...options,
         wasAccepted,
         onLost(cause) {
-          queueMicrotask(() => o.onError?.(cause)); // as the callbacks in events
+          // This callback runs in a microtask, like those in events.
+          queueMicrotask(() => {
+            if (!o.signal?.aborted) o.onError?.(cause);
+          });
           options.onLost(cause);
         },
       });

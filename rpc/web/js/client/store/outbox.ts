@@ -258,6 +258,7 @@ export class Outbox {
       this.#sending.set(key, sending);
       try {
         if (this.#lookups.has(message.request)) await this.#lookups.get(message.request);
+        throwIfAborted(signal); // The client may belong to another user by now.
         if (sending.message.pendingLookup) await this.#lookUpMentions(key, sending, signal);
         const sent = await this.#uploadAndDeliver(key, sending, signal);
         this.#sending.delete(key);

@@ -22,7 +22,7 @@ export class Session {
   /** The name of the user whom the application must identify, or "". */
   user = "";
 
-  /** The name of the account of the last login, or "". */
+  /** The name of the account of the token, or "" if it is unknown. */
   account = "";
 
   /** The push token that the last call of UpdateSession has stored, or "". */

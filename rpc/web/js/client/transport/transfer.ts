@@ -216,6 +216,8 @@ function responseError(status: number, text: string): Error {
 }
 
 /** An exception in the callback must not look like the failure of a node. */
-function reportProgress({ onProgress }: TransferOptions, bytes: number, size: number) {
-  if (onProgress) queueMicrotask(() => onProgress(bytes, size));
+function reportProgress({ onProgress, signal }: TransferOptions, bytes: number, size: number) {
+  queueMicrotask(() => {
+    if (!signal?.aborted) onProgress?.(bytes, size);
+  });
 }

@@ -109,6 +109,9 @@ export class FailoverTransport implements Transport {
   /** The subscriptions and the mirrors of a client share this state. */
   readonly visibility = new Visibility();
 
+  /** The token whose session a call in progress is ending. */
+  #endingToken?: string;
+
   constructor(
     readonly endpoints: EndpointList,
     readonly session: Session,
@@ -147,13 +150,19 @@ export class FailoverTransport implements Transport {
     }
     if (endsSession(method, init)) {
       const login = this.session.bind();
-      const response = await call;
+      this.#endingToken = this.session.token;
+      const response = await call.finally(() => {
+        this.#endingToken = undefined;
+      });
       login.end();
       return response;
     }
     if (!replacesSession(method)) return call;
 
+    // A logout that has begun earlier must not continue with the new session.
     const { token: old, account: previous } = this.session;
+    if (method.name === "Login" && old === this.#endingToken) return call;
+
     const replacement = call.then(({ message }) => {
       // If the response to an earlier attempt of a login was lost, that attempt
       // has ended the old session, and this one has replaced nothing.
