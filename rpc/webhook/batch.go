@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"example.com/chat"
+	"example.com/chat/rpc/internal/sink"
 )
 
 // maxPendingTime limits the work that a failure undoes.
@@ -40,6 +41,10 @@ func (s *sender) sendAll(ctx context.Context, queue []*element) (err error) {
 		if s.progress[queue[0].Cursor].isDone { // the rest of a poison event
 			queue = queue[1:]
 			continue
+		}
+
+		if s.sendTime >= maxSendTime {
+			return cmp.Or(b.skipSuspects(ctx), sink.ErrReadAgain)
 		}
 
 		queue = slices.Replace(queue, 0, 1, queue[0].split(s.users.Limit())...)

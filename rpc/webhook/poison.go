@@ -40,6 +40,10 @@ const (
 	// probesPerRound is how often in a row the receiver must accept a probe.
 	probesPerRound = 4
 
+	// maxFailedProbes is how many elements of one event are tried as a probe. A
+	// large poison event has hundreds, and the call would end before the next event.
+	maxFailedProbes = 3
+
 	// gracePeriod is how long after its Delay an event is retried after a
 	// failure that may be temporary.
 	gracePeriod = 2 * time.Minute
@@ -143,8 +147,12 @@ func (s *sender) isInGracePeriod(e *element) bool {
 // addProbe looks for a probe for an element that has failed, and reports
 // whether the receiver has accepted one.
 func (b *batch) addProbe(ctx context.Context, e *element, later []*element) bool {
+	failed := map[string]int{} // by cursor
 	for _, probe := range append(slices.Clip(later), b.newStub(e)) {
 		if probe.failures > 0 || !b.isProbeFor(probe, e) {
+			continue
+		}
+		if failed[probe.Cursor] == maxFailedProbes && !probe.isStub {
 			continue
 		}
 
@@ -157,6 +165,7 @@ func (b *batch) addProbe(ctx context.Context, e *element, later []*element) bool
 			return false
 		}
 		probe.failures++
+		failed[probe.Cursor]++
 	}
 	return false
 }

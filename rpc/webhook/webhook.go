@@ -93,7 +93,12 @@ const (
 
 	// maxSkippedParts is how many parts of a split element must be poison in a row
 	// before their whole event is. Thousands of parts would block the sink for hours.
+	// It does not apply if the receiver has accepted any part of the event.
 	maxSkippedParts = 3
+
+	// maxSendTime is how long a call sends before it has its events read again. A
+	// message may have been deleted meanwhile, or a user may have left its room.
+	maxSendTime = time.Minute
 
 	// minTimeout is the time below which a failure is no timeout.
 	minTimeout = time.Second
@@ -126,6 +131,9 @@ type sender struct {
 	// have exposed a poison event. Calls never overlap.
 	progress map[string]progress
 
+	// sendTime is the time that the requests of the current call have taken.
+	sendTime time.Duration
+
 	// lastContradiction is when the receiver has last both rejected and accepted
 	// an element, as it does if some of its instances are broken.
 	lastContradiction time.Time
@@ -134,7 +142,8 @@ type sender struct {
 // progress describes the delivery of one event.
 type progress struct {
 	isDone       bool
-	skippedParts int // see maxSkippedParts
+	isAccepted   bool // with some of its users, so its content is no poison
+	skippedParts int  // see maxSkippedParts
 
 	// notified has the users of the elements that are done. A call can fail in
 	// the middle of an event for many users.
@@ -206,6 +215,7 @@ func usersToNotify(ctx context.Context, node *chat.Node, e chat.Event) (users []
 
 // deliver needs no backoff, because the node retries the call after an error.
 func (s *sender) deliver(ctx context.Context, events []chat.Event, notify func(chat.Event) ([]string, error)) error {
+	s.sendTime = 0
 	if len(s.progress) > maxProgress {
 		clear(s.progress)
 	}
@@ -252,12 +262,20 @@ func isPrivate(e chat.Event) bool {
 		e.Kind == client.BlocksChanged
 }
 
+func (s *sender) markAccepted(elements []*element) {
+	for _, e := range elements {
+		if !e.isStub {
+			p := s.progress[e.Cursor]
+			p.isAccepted = true
+			s.progress[e.Cursor] = p
+		}
+	}
+}
+
 func (s *sender) markDone(elements ...*element) {
 	for _, e := range elements {
 		p := s.progress[e.Cursor]
-		if e.err == nil {
-			p.skippedParts = 0
-		} else if len(e.notify) < maxNotify {
+		if !p.isAccepted && len(e.notify) < maxNotify {
 			p.skippedParts++
 		}
 
@@ -297,8 +315,12 @@ func (s *sender) post(ctx context.Context, elements ...*element) error {
 
 	res, err := s.client.Do(req)
 	wasTooMuch := s.adaptLimits(elements, time.Since(now), res, err)
-	switch err = checkResponse(ctx, req, res, err); {
+	err = checkResponse(ctx, req, res, err)
+	s.sendTime += time.Since(now)
+
+	switch {
 	case err == nil:
+		s.markAccepted(elements)
 		chat.ReportProgress(ctx)
 	case wasTooMuch && !errors.Is(err, errRetryLater):
 		err = fmt.Errorf("%w: %w", err, errRetryLater)

@@ -10,6 +10,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -32,6 +33,7 @@ import (
 	"example.com/chat/rpc/chatpb"
 	"example.com/chat/rpc/chattest"
 	"example.com/chat/rpc/client"
+	"example.com/chat/rpc/internal/sink"
 )
 
 const (
@@ -217,11 +219,7 @@ func TestWebhook_SlowReceiver(t *testing.T) {
 // A gateway gives up after five seconds, which is enough for ten users. A poison
 // announcement must be skipped soon, and the next one must reach all its users.
 func TestDeliver_SlowGateway(t *testing.T) {
-	var users []string
-	for i := range 200 {
-		users = append(users, fmt.Sprint("user", i))
-	}
-	notify := func(chat.Event) ([]string, error) { return slices.Clone(users), nil }
+	notify := notifyUsers(200)
 
 	for _, status := range []int{502, 504, reset} {
 		synctest.Test(t, func(t *testing.T) {
@@ -243,16 +241,92 @@ func TestDeliver_SlowGateway(t *testing.T) {
 				time.Sleep(time.Second)
 			}
 			assert.True(t, requests < 200, "%d: too many requests", status)
-
-			notified := map[string]bool{}
-			for _, m := range p.messages {
-				for _, user := range m.Notify {
-					notified[user] = true
-				}
-			}
-			assert.Equal(t, len(users), len(notified), "%d", status)
+			assert.Equal(t, 200, p.countNotified(), "%d", status)
 		})
 	}
+}
+
+// notifyUsers gives each event the users user0, user1 and so on.
+func notifyUsers(n int) func(chat.Event) ([]string, error) {
+	return func(chat.Event) (users []string, _ error) {
+		for i := range n {
+			users = append(users, fmt.Sprint("user", i))
+		}
+		return users, nil
+	}
+}
+
+// countNotified returns the number of different users in the accepted requests.
+func (p *proxy) countNotified() int {
+	notified := map[string]bool{}
+	for _, m := range p.messages {
+		for _, user := range m.Notify {
+			notified[user] = true
+		}
+	}
+	return len(notified)
+}
+
+// A receiver rejects some users of an announcement. That is no reason to skip the
+// other users, also if a timeout has made the requests small.
+func TestDeliver_RejectedUsers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		unknown := regexp.MustCompile(`"user\d"`)
+		p := newProxy(func(body string) int {
+			time.Sleep(time.Second)
+			if unknown.MatchString(body) {
+				return http.StatusUnprocessableEntity
+			}
+			return 0
+		})
+		s := p.sender()
+		s.users = sink.NewBatchSize(2, requestTimeout)
+		events := []chat.Event{newEvent("ann", "news")}
+
+		for calls := 0; s.deliver(t.Context(), events, notifyUsers(200)) != nil; calls++ {
+			assert.True(t, calls < 20, "the delivery makes no progress")
+		}
+		assert.Equal(t, 190, p.countNotified())
+	})
+}
+
+// Failed probes are no progress. If each element of a large poison event were one,
+// the node would cancel each call before it reaches the good event.
+func TestDeliver_FewProbesOfOneEvent(t *testing.T) {
+	failures := 0
+	p := newProxy(func(body string) int {
+		if !strings.Contains(body, "poison") {
+			return http.StatusTooManyRequests // ends the call at the good event
+		}
+		failures++
+		return http.StatusBadRequest
+	})
+	s := p.sender()
+	s.users = sink.NewBatchSize(1, requestTimeout)
+	events := []chat.Event{newEvent("eve", "poison"), newEvent("ann", "news")}
+
+	assert.Error(t, s.deliver(t.Context(), events, notifyUsers(5000)))
+	assert.True(t, failures <= confirmations, "%d requests", failures)
+}
+
+// A message can be deleted during a long announcement. So a call ends after a
+// minute, and the remaining users get the event as it is then.
+func TestDeliver_ReadsAgain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newProxy(func(string) int {
+			time.Sleep(10 * time.Second)
+			return 0
+		})
+		s := p.sender()
+		s.users = sink.NewBatchSize(1, requestTimeout)
+		events := []chat.Event{newEvent("ann", "secret")}
+		assert.IsError(t, s.deliver(t.Context(), events, notifyUsers(10)), sink.ErrReadAgain)
+
+		events[0].Proto.GetMessage().Text = "edited"
+		assert.NoError(t, s.deliver(t.Context(), events, notifyUsers(10)))
+		assert.Equal(t, 10, len(p.messages))
+		assert.Equal(t, "edited", p.messages[6].Event.Message.Text)
+	})
 }
 
 // New events do not shorten the backoff for a receiver that is down.

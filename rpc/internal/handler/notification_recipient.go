@@ -46,6 +46,10 @@ func (s *Service) Recipients(
 		}
 
 		for _, r := range page {
+			if err := chaterr.FromContext(ctx); err != nil {
+				return err
+			}
+
 			sink.ReportProgress(ctx)
 			if r.Action != state.CloseNotification {
 				switch ok, err := s.authorizeRecipient(ctx, r.User, r.Room); {

@@ -43,6 +43,10 @@ const (
 	leaderInterval = 500 * time.Millisecond
 )
 
+// ErrReadAgain is no failure. A sink that remembers its progress returns it from a
+// long call, to get the same events again with their current content.
+var ErrReadAgain = errors.New("the sink continues after the events are read again")
+
 // worker delivers the events of one sink.
 type worker struct {
 	Sink
@@ -79,10 +83,16 @@ func (w *worker) run() {
 			continue
 		}
 
-		if err := w.deliverNext(); err == nil {
+		switch err := w.deliverNext(); {
+		case err == nil:
 			w.pause = minPause
 			w.mostSteps = 0
-		} else {
+		case errors.Is(err, ErrReadAgain):
+			w.failure.Store(nil)
+			w.commitPosition()
+			w.pause = minPause
+			w.limit = 1 // so that the position passes the events that are done
+		default:
 			w.failure.Store(&err)
 			w.commitPosition()
 			wait.Sleep(running, w.pause)
