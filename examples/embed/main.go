@@ -8,8 +8,7 @@
 //	go run ./examples/embed
 //
 // The program prints a link. Log in there as Alice, and order a book. Then log
-// in as the seller, and answer. Safari cannot log in, because it needs HTTPS
-// for the cookie of the shop.
+// in as the seller, and answer.
 //
 // The popup of a buyer has an assistant, whose texts come from a script. To use
 // a model, set SHOP_MODEL_URL to a server with the chat completions API, such

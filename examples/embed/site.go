@@ -4,7 +4,10 @@ import (
 	"embed"
 	"errors"
 	"html/template"
+	"net"
 	"net/http"
+	"net/url"
+	"strings"
 )
 
 var (
@@ -111,15 +114,28 @@ func (s *shop) logIn(w http.ResponseWriter, r *http.Request) {
 		Path:     "/",
 		HttpOnly: true,
 		SameSite: http.SameSiteLaxMode,
-		Secure:   true, // needs HTTPS, or localhost and a browser other than Safari
+		Secure:   !isLocalHTTP(r),
 	})
 	http.Redirect(w, r, "/", http.StatusSeeOther)
 }
 
 // logOut removes the cookie. Like any JWT, its token is valid until it expires.
 func logOut(w http.ResponseWriter, r *http.Request) {
-	http.SetCookie(w, &http.Cookie{Name: tokenCookie, Path: "/", MaxAge: -1, HttpOnly: true, Secure: true})
+	http.SetCookie(w, &http.Cookie{Name: tokenCookie, Path: "/", MaxAge: -1, HttpOnly: true, Secure: !isLocalHTTP(r)})
 	http.Redirect(w, r, "/", http.StatusSeeOther)
+}
+
+// isLocalHTTP reports whether the browser has opened the shop on its own machine
+// without HTTPS. Safari drops a secure cookie there.
+func isLocalHTTP(r *http.Request) bool {
+	// A proxy that terminates TLS may also call the shop as localhost.
+	isProxiedTLS := strings.HasPrefix(r.Header.Get("Origin"), "https:") || r.Header.Get("X-Forwarded-Proto") == "https"
+	if r.TLS != nil || isProxiedTLS {
+		return false
+	}
+
+	host := (&url.URL{Host: r.Host}).Hostname()
+	return host == "localhost" || net.ParseIP(host).IsLoopback()
 }
 
 func (s *shop) serveOrder(w http.ResponseWriter, r *http.Request) {

@@ -97,3 +97,36 @@ func TestSite(t *testing.T) {
 	expectStatus(call("/orders/1", server.URL, nil), http.StatusNotFound)
 	expectStatus(call("/orders/1/offers", server.URL, url.Values{"euros": {"20"}}), http.StatusBadRequest)
 }
+
+// TestSite_SecureCookie: the cookie is secure, except where Safari would drop it
+// and no network can read it.
+func TestSite_SecureCookie(t *testing.T) {
+	s := new(shop)
+	assert.NoError(t, s.useTokenKey(t.Context(), make([]byte, 32)))
+
+	for _, c := range []struct {
+		url    string
+		header http.Header
+		want   bool
+	}{
+		{"http://localhost", nil, false},
+		{"http://localhost:8080", http.Header{"Origin": {"http://localhost:8080"}}, false},
+		{"http://127.0.0.1:8080", nil, false},
+		{"http://[::1]:8080", nil, false},
+		{"https://localhost:8080", nil, true},
+		{"http://localhost.shop.example", nil, true},
+		{"http://192.0.2.1:8080", nil, true},
+		{"http://127.0.0.1:8080", http.Header{"Origin": {"https://shop.example"}}, true},
+		{"http://localhost:8080", http.Header{"X-Forwarded-Proto": {"https"}}, true},
+	} {
+		for _, handler := range []http.HandlerFunc{s.logIn, logOut} {
+			r := httptest.NewRequestWithContext(t.Context(), http.MethodPost, c.url+"/?user="+url.QueryEscape(alice.ID), nil)
+			r.Header = c.header
+			w := httptest.NewRecorder()
+			handler(w, r)
+
+			cookie := must(http.ParseSetCookie(w.Header().Get("Set-Cookie")))
+			assert.Equal(t, c.want, cookie.Secure, "%s with %v", c.url, c.header)
+		}
+	}
+}

@@ -7,9 +7,13 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -54,16 +58,14 @@ func TestEngines(t *testing.T) {
 	profile := t.TempDir()
 	const preferences = `user_pref("privacy.resistFingerprinting", true); user_pref("network.proxy.type", 0);`
 	assert.NoError(t, os.WriteFile(filepath.Join(profile, "user.js"), []byte(preferences), 0o600))
-	installed := must.Get(filepath.Glob("/usr/lib/*/webkit2gtk-4.*/MiniBrowser"))
-	miniBrowser := append(installed, "MiniBrowser")[0]
+	firefox := engine{[]string{"firefox-esr", "--headless", "--profile", profile}, "firefox-esr"}
 
 	for name, c := range map[string]struct {
-		command  []string
-		packages string
-		want     string
+		engine
+		want string
 	}{
-		"Firefox":   {[]string{"firefox-esr", "--headless", "--profile", profile}, "firefox-esr", "without a thumbnail"},
-		"WebKitGTK": {[]string{"xvfb-run", "-a", miniBrowser}, "webkit2gtk-driver xvfb xauth", "with a thumbnail"},
+		"Firefox":   {firefox, "without a thumbnail"},
+		"WebKitGTK": {findWebKit(), "with a thumbnail"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := sharedSite(t)
@@ -81,23 +83,74 @@ func TestEngines(t *testing.T) {
 			page := s.serve("text/html", strictPolicy,
 				fmt.Sprintf(`<!doctype html><html lang="en"><script type="module" src=%q></script><chat-popup room-key=%q>`, script, room.Key))
 
-			ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
-			cmd := exec.CommandContext(ctx, c.command[0], append(c.command[1:], s.url+page)...)
-			cmd.Env = append(os.Environ(), "HOME="+t.TempDir(), "WEBKIT_DISABLE_SANDBOX_THIS_IS_DANGEROUS=1")
-			cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-			cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
-			defer func() {
-				cancel()
-				_ = cmd.Wait() // reports the kill
-			}()
-			assert.NoError(t, cmd.Start(), "install it with: apt-get install %s", c.packages)
-
-			select {
-			case got := <-results:
-				assert.Equal(t, c.want, got)
-			case <-ctx.Done():
-				t.Fatalf("the page has not reported; is this installed? %s", c.packages)
-			}
+			assert.Equal(t, c.want, c.visit(t, s.url+page, results))
 		})
 	}
+}
+
+// shopFlow presses the buttons of the shop. It runs again in each page.
+const shopFlow = `
+const step = Number(sessionStorage.step ?? 0);
+sessionStorage.step = step + 1;
+const label = ["Log in as Alice", "Log out", "Log in as Alice"][step];
+const button = [...document.querySelectorAll("button")].find((b) => b.textContent.includes(label));
+if (button && step < 2) button.click();
+else fetch("/result", { method: "POST", body: button ? "logged in and out" : "no button: " + label });`
+
+// TestEngines_ShopLogin: WebKit drops a secure cookie on localhost, so the shop
+// must not use one there. A proxy adds shopFlow to the page of the shop.
+func TestEngines_ShopLogin(t *testing.T) {
+	waits.enter(t)
+	proxy := httputil.NewSingleHostReverseProxy(must.Get(url.Parse(startShop(t, t.TempDir()).url)))
+	results := make(chan string, 1)
+
+	mux := http.NewServeMux()
+	mux.Handle("/", proxy)
+	mux.HandleFunc("/{$}", func(w http.ResponseWriter, r *http.Request) {
+		page := httptest.NewRecorder()
+		proxy.ServeHTTP(page, r)
+		_, _ = fmt.Fprintf(w, `%s<script type="module">%s</script>`, page.Body, shopFlow) // fails if the browser has ended
+	})
+	mux.HandleFunc("/result", func(_ http.ResponseWriter, r *http.Request) {
+		results <- string(must.Get(io.ReadAll(r.Body)))
+	})
+	server := httptest.NewServer(mux)
+	defer server.Close()
+
+	address := strings.Replace(server.URL, "127.0.0.1", "localhost", 1)
+	assert.Equal(t, "logged in and out", findWebKit().visit(t, address, results))
+}
+
+// engine is a browser other than Chromium.
+type engine struct {
+	command  []string
+	packages string // of Debian
+}
+
+func findWebKit() engine {
+	installed := must.Get(filepath.Glob("/usr/lib/*/webkit2gtk-4.*/MiniBrowser"))
+	miniBrowser := append(installed, "MiniBrowser")[0]
+	return engine{[]string{"xvfb-run", "-a", miniBrowser}, "webkit2gtk-driver xvfb xauth"}
+}
+
+// visit opens a page, and returns the result that the page reports.
+func (e engine) visit(t *testing.T, address string, results <-chan string) (result string) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
+	cmd := exec.CommandContext(ctx, e.command[0], append(e.command[1:], address)...)
+	cmd.Env = append(os.Environ(), "HOME="+t.TempDir(), "WEBKIT_DISABLE_SANDBOX_THIS_IS_DANGEROUS=1")
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
+	defer func() {
+		cancel()
+		_ = cmd.Wait() // reports the kill
+	}()
+	assert.NoError(t, cmd.Start(), "install it with: apt-get install %s", e.packages)
+
+	select {
+	case result = <-results:
+	case <-ctx.Done():
+		t.Fatalf("the page has not reported; is this installed? %s", e.packages)
+	}
+	return result
 }
