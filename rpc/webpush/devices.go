@@ -14,7 +14,7 @@ const maxRemembered = 500_000
 // that no device has shown. So the Sender sends updates only where they change
 // something.
 //
-// This memory belongs to one process, and only saves requests. A notification
+// This memory belongs to one process, and mainly saves requests. A notification
 // from the time before since may come from another leader. Its update is always
 // sent, and the device decides whether it has the notification.
 type devices struct {
@@ -22,6 +22,8 @@ type devices struct {
 	since time.Time // from then on, users has all notifications
 	users map[string]*display
 	size  int // number of users and notifications
+
+	leftovers map[string]map[string]leftover // by tag and user
 }
 
 // display is what the devices of one user show.
@@ -34,7 +36,12 @@ type display struct {
 // have sent notifications.
 func (d *devices) beginTerm(term uint64) {
 	if d.users == nil || term != d.term || d.size >= maxRemembered {
-		*d = devices{term: term, since: time.Now(), users: map[string]*display{}}
+		*d = devices{
+			term:      term,
+			since:     time.Now(),
+			users:     map[string]*display{},
+			leftovers: map[string]map[string]leftover{},
+		}
 	}
 }
 
@@ -42,11 +49,17 @@ func (d *devices) beginTerm(term uint64) {
 // its place. ok is false if the devices need no message. The notifications that
 // n updates or closes are not older than since.
 func (d *devices) apply(user string, n notification, since time.Time) (_ notification, ok bool) {
+	if n.closesLeftover {
+		d.removeLeftover(user, n.Tag)
+		return n, true
+	}
+
 	u := d.display(user)
 	defer d.release(user)
 
 	old := u.shown[n.Tag]
 	if n.Action == actionShow {
+		d.removeLeftover(user, n.Tag)
 		if old == nil {
 			d.size++
 		}
@@ -61,6 +74,10 @@ func (d *devices) apply(user string, n notification, since time.Time) (_ notific
 		}
 		isCovered = true
 		if n.Action == actionClose {
+			// Most members of a deleted room have no notification of it, so
+			// only a known notification makes that a deletion.
+			n.IsDeletion = n.IsDeletion || n.isRoomDeleted
+			d.addLeftover(user, shown, &n)
 			delete(u.shown, tag)
 			d.size--
 		}

@@ -57,8 +57,10 @@ func merge(queue []notification, n notification) []notification {
 		return queue // each message gets the badge when it is sent
 	}
 
-	queue = slices.DeleteFunc(queue, func(old notification) bool {
+	absorb := func(old notification) bool {
 		switch {
+		case n.closesLeftover: // which does not go to all devices
+			return false
 		case old.Action == actionBadge:
 			return true
 		case n.Action == actionShow:
@@ -78,6 +80,13 @@ func merge(queue []notification, n notification) []notification {
 		default:
 			return false
 		}
+	}
+	queue = slices.DeleteFunc(queue, func(old notification) bool {
+		isAbsorbed := absorb(old)
+		if isAbsorbed && old.IsDeletion {
+			n.IsDeletion = true
+		}
+		return isAbsorbed
 	})
 
 	dropped := max(0, len(queue)+1-maxQueued)
@@ -146,7 +155,7 @@ func (s *Sender) notifyUser(node *chat.Node, user string, n notification, remove
 	accepted := false
 	content, _ := json.Marshal(n) // never fails
 	for _, token := range slices.Backward(n.tokens) {
-		if removed[token] {
+		if removed[token] || !n.isFor(token) {
 			continue
 		}
 

@@ -15,6 +15,8 @@ import (
 
 const requestTimeout = 5 * time.Second
 
+const appleService = ".push.apple.com"
+
 // pushServices are the only hosts that the Sender calls. Users choose the URLs,
 // and could otherwise direct requests at the network of the operator, or at a
 // victim. A name that begins with a dot stands for its subdomains.
@@ -22,7 +24,7 @@ var pushServices = []string{
 	"fcm.googleapis.com", "jmt17.google.com", // Chrome, and most browsers that are based on it
 	".notify.windows.com",        // Edge
 	".push.services.mozilla.com", // Firefox
-	".push.apple.com",            // Safari
+	appleService,                 // Safari
 }
 
 var (

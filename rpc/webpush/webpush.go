@@ -26,6 +26,13 @@
 // only in memory, so a failover drops them. The message stays unread in any
 // case.
 //
+// # Safari and iOS
+//
+// Safari shows a notification for each push message. So Apple's service gets
+// only news, and deletions, which appear as "Message deleted". A message that is
+// edited, or read on another device, keeps its notification and its badge. No
+// iPhone was tried; see examples/docs/reference/known-issues.md.
+//
 // # FCM and APNs
 //
 // This package does not notify mobile apps, but your own [chat.Sink] can do so
@@ -140,7 +147,13 @@ type notification struct {
 
 	Badge int `json:"badge"`
 
-	tokens []string
+	// IsDeletion is true if the push message removes the text of a deleted or
+	// expired message from the screen.
+	IsDeletion bool `json:"isDeletion,omitempty"`
+
+	tokens         []string
+	isRoomDeleted  bool
+	closesLeftover bool // see [leftover]
 
 	// These fields are zero until an attempt has failed.
 	backoff   time.Duration
@@ -220,6 +233,25 @@ func (s *Sender) Deliver(ctx context.Context, node *chat.Node, events []chat.Eve
 				return err
 			}
 		}
+		if err := s.closeLeftovers(ctx, node, e); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// closeLeftovers queues a push message for each [leftover] whose message an
+// event deletes.
+func (s *Sender) closeLeftovers(ctx context.Context, node *chat.Node, e chat.Event) error {
+	s.mu.Lock()
+	deletions := s.devices.findDeletedLeftovers(e)
+	s.mu.Unlock()
+
+	for user, n := range deletions {
+		if err := s.enqueue(ctx, node, chat.Recipient{User: user}, n); err != nil {
+			return err
+		}
+		chat.ReportProgress(ctx)
 	}
 	return nil
 }
@@ -261,6 +293,9 @@ func newNotification(e chat.Event, r chat.Recipient) notification {
 	case chat.UpdateNotification:
 		n.Action = actionUpdate
 	default:
+		isExpiry := e.Kind == client.RoomChanged
+		n.IsDeletion = deletesMessage(e) || isExpiry
+		n.isRoomDeleted = deletesRoom(e)
 		return n
 	}
 

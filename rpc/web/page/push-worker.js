@@ -2,6 +2,12 @@
 // and closes notifications, and handles no requests of the page. The type
 // notification in rpc/webpush describes the push messages.
 
+// This includes all browsers of iOS, where Chrome calls itself CriOS.
+const isSafari = !/Chrome|Firefox/.test(navigator.userAgent);
+
+/** Safari reportedly does not close a notification for its first 30 seconds. */
+const closeRetryMs = 31_000;
+
 // Push events can overlap, and a notification must be shown before it is
 // closed. So each message waits for the previous one.
 let previous = Promise.resolve();
@@ -9,7 +15,7 @@ let previous = Promise.resolve();
 addEventListener("push", (e) => {
   const apply = () => applyMessage(e.data.json());
   previous = previous.then(apply, apply);
-  e.waitUntil(previous);
+  e.waitUntil(isSafari ? previous.then(() => awaitRemoval(e.data.json())) : previous);
 });
 
 async function applyMessage(message) {
@@ -18,6 +24,10 @@ async function applyMessage(message) {
 
   const shown = await registration.getNotifications();
   if (action === "show") {
+    // Safari does not replace a notification that has the same tag. See
+    // https://webkit.org/b/258922.
+    if (isSafari) closeAll(shown.filter((n) => n.tag === tag));
+
     // An open page may have been faster. Its notifications have no ID. Browsers
     // demand that each push message shows something, so that one is repeated.
     const known = shown.find((n) => n.tag === tag && !n.data?.id && n.data?.seq >= firstSeq);
@@ -32,8 +42,27 @@ async function applyMessage(message) {
   if (action === "update" && outdated.length > 0)
     return registration.showNotification(title, { body, tag, silent: true, data: outdated[0].data });
 
-  for (const n of outdated) n.close();
-  if (!/Chrome|Firefox/.test(navigator.userAgent)) await showBriefly();
+  closeAll(outdated);
+  // Only a node of an earlier version sends Safari more than deletions.
+  if (isSafari) await showBriefly(message.isDeletion ? "Message deleted" : "Notifications updated");
+}
+
+/**
+ * awaitRemoval keeps the worker alive for the retry of closeAll, if the text of
+ * a deleted message is still shown.
+ */
+async function awaitRemoval(message) {
+  if (message.action !== "close" || !message.isDeletion) return;
+
+  const shown = await registration.getNotifications();
+  if (shown.some((n) => covers(message, n))) await new Promise((resolve) => setTimeout(resolve, closeRetryMs));
+}
+
+function closeAll(notifications) {
+  for (const n of notifications) {
+    n.close();
+    if (isSafari) setTimeout(() => n.close(), closeRetryMs);
+  }
 }
 
 /** covers reports whether a push message updates or closes a notification. */
@@ -42,12 +71,12 @@ const covers = ({ action, tag, firstSeq, lastSeq }, n) =>
   (action === "close" && firstSeq === 0 && n.data?.roomId === tag);
 
 /**
- * showBriefly shows a silent notification and closes it. Safari ends a
+ * showBriefly shows a silent notification and tries to close it. Safari ends a
  * subscription after three push messages that show nothing.
  */
-async function showBriefly() {
+async function showBriefly(title) {
   const tag = "update";
-  await registration.showNotification("Notifications updated", { tag, silent: true, data: { roomId: "" } });
+  await registration.showNotification(title, { tag, silent: true, data: { roomId: "" } });
   for (const n of await registration.getNotifications({ tag })) n.close();
 }
 

@@ -1,0 +1,141 @@
+package webpush
+
+import (
+	"encoding/json"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/alecthomas/assert/v2"
+
+	"example.com/chat/internal/dev/must"
+	"example.com/chat/rpc/chattest"
+	"example.com/chat/rpc/client"
+)
+
+const appleEndpoint = "https://web.push.apple.com/"
+
+// expectPushes checks the push messages since the last call. A new message
+// appears as its text, a deletion as "deleted", and any other as its action.
+func (s *scene) expectPushes(want string) {
+	s.t.Helper()
+	time.Sleep(100 * time.Millisecond)
+
+	var got []string
+	for len(s.service.received) > 0 {
+		var n notification
+		must.Do(json.Unmarshal([]byte(<-s.service.received), &n))
+		switch {
+		case n.Action == actionShow:
+			got = append(got, n.Body)
+		case n.IsDeletion:
+			got = append(got, "deleted")
+		default:
+			got = append(got, n.Action)
+		}
+	}
+	assert.Equal(s.t, want, strings.Join(got, " "))
+}
+
+// Safari shows each push message, so it gets only news and deletions. Each story
+// begins with the notification of message 1 on an iPhone.
+func TestDeliver_Apple(t *testing.T) {
+	for name, story := range map[string]func(s *scene){
+		"edited and deleted": func(s *scene) {
+			s.edit(1, "edited")
+			s.expectPushes("")
+			must.Do(s.ada.Delete(s.ctx, s.room, 1))
+			s.expectPushes("deleted")
+		},
+		"read and deleted, with a second device": func(s *scene) {
+			s.setEndpoint(s.cluster.Client("ben"), endpoint)
+			must.Do(s.ben.MarkRead(s.ctx, s.room, 1))
+			s.expectPushes("close")
+			must.Do(s.ada.Delete(s.ctx, s.room, 1))
+			s.expectPushes("deleted")
+		},
+		"read, replaced and deleted": func(s *scene) {
+			must.Do(s.ben.MarkRead(s.ctx, s.room, 1))
+			s.expectPushes("")
+			s.send("two")
+			s.expectPushes("two")
+			must.Do(s.ada.Delete(s.ctx, s.room, 1))
+			s.expectPushes("")
+			must.Do(s.ada.Delete(s.ctx, s.room, 2))
+			s.expectPushes("deleted")
+		},
+		"blocked and erased": func(s *scene) {
+			must.Do(s.ben.Block(s.ctx, "ada"))
+			s.expectPushes("")
+			must.Do(s.ada.EraseAccount(s.ctx, chattest.Password))
+			time.Sleep(5 * time.Second)
+			s.expectPushes("deleted")
+		},
+		"expired": func(s *scene) {
+			must.Get(s.ada.UpdateRoom(s.ctx, s.room, client.RoomUpdate{Rules: &client.Rules{Retention: time.Minute}}))
+			time.Sleep(3 * time.Minute)
+			s.expectPushes("deleted")
+		},
+		"room with a thread deleted": func(s *scene) {
+			must.Get(s.ada.Send(s.ctx, client.ToThread(s.room, 1), client.Draft{Text: "reply", Mentions: []string{"ben"}}))
+			s.expectPushes("reply")
+			must.Do(s.ada.DeleteRoom(s.ctx, s.room))
+			time.Sleep(3 * time.Minute) // until its members are removed
+			s.expectPushes("deleted")
+		},
+		"read, and room deleted": func(s *scene) {
+			must.Do(s.ben.MarkRead(s.ctx, s.room, 1))
+			s.expectPushes("")
+			must.Do(s.ada.DeleteRoom(s.ctx, s.room))
+			s.expectPushes("deleted")
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s := newScene(t, 1)
+				s.setEndpoint(s.ben, appleEndpoint)
+				s.send("one")
+				s.expectPushes("one")
+
+				story(s)
+				s.sender.mu.Lock()
+				defer s.sender.mu.Unlock()
+				assert.Equal(t, 0, len(s.sender.devices.leftovers))
+				assert.Equal(t, len(s.sender.devices.users), s.sender.devices.size)
+			})
+		})
+	}
+}
+
+// A deletion reaches Apple's service, whatever replaces it in the queue.
+func TestMerge_KeepsDeletion(t *testing.T) {
+	deletion := notification{Action: actionClose, Tag: "room", FirstSeq: 1, LastSeq: 1, IsDeletion: true}
+	news := notification{Action: actionShow, Tag: "room", FirstSeq: 2, LastSeq: 2}
+	read := notification{Action: actionClose, Tag: "room", FirstSeq: 1, LastSeq: 2}
+
+	for _, messages := range [][]notification{{deletion, read}, {read, deletion}, {deletion, news, read}} {
+		var queue []notification
+		for _, n := range messages {
+			queue = merge(queue, n)
+		}
+		if len(queue) != 1 || !queue[0].isFor(newToken(appleEndpoint)) {
+			t.Errorf("the queue for %+v is %+v, want one deletion", messages, queue)
+		}
+	}
+
+	deletion.closesLeftover = true
+	assert.Equal(t, 2, len(merge([]notification{read}, deletion)), "other devices still need the first message")
+}
+
+func TestIsAppleToken(t *testing.T) {
+	for endpoint, want := range map[string]bool{
+		appleEndpoint:                                   true,
+		"https://web.push.apple.com:443/a":              true,
+		"https://fcm.googleapis.com/web.push.apple.com": false,
+		"https://web.push.apple.com@fcm.googleapis.com": false,
+		"https://web.push.apple.com.notify.windows.com": false,
+	} {
+		assert.Equal(t, want, isAppleToken(newToken(endpoint)), endpoint)
+	}
+}
