@@ -1,3 +1,5 @@
+import { isWebKit } from "../core/element.ts";
+
 /** A reader who is this many pixels above the end is still at the end. */
 const endDistance = 8;
 
@@ -115,14 +117,29 @@ export class Scroller {
     this.#strut.style.height = `${(view.firstElementChild as HTMLElement).offsetHeight - 1}px`;
     const max = view.scrollHeight - view.clientHeight;
     const top = Math.min(max, this.#goal?.() ?? this.#findTop(from, max));
-    if (Math.abs(top - view.scrollTop) >= 0.5) view.scrollTop = top;
+
+    // Safari reports a position beyond the end while the list bounces there.
+    const readTop = () => Math.min(max, view.scrollTop);
+    if (Math.abs(top - readTop()) >= 0.5) this.#setTop(top);
 
     this.#goal = undefined;
-    this.#top = view.scrollTop;
+    this.#top = readTop();
     this.#max = max;
     this.isAtEnd = this.hasEnd && this.#top >= max - endDistance;
     this.#findAnchors();
     this.#options.onChange();
+  }
+
+  /**
+   * iOS ignores a new position during momentum scrolling, which a hidden
+   * overflow ends. See https://github.com/inokawa/virtua/issues/43.
+   */
+  #setTop(top: number) {
+    const view = this.#view;
+    const isIOS = isWebKit() && navigator.maxTouchPoints > 0; // An iPad calls itself a Mac.
+    if (isIOS) view.style.overflowY = "hidden";
+    view.scrollTop = top;
+    if (isIOS) view.style.overflowY = "";
   }
 
   /** #findTop adds the changes of the layout to the position of the reader. */

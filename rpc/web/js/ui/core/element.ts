@@ -225,3 +225,6 @@ export function define(tag: string, element: CustomElementConstructor) {
 
 /** isTouch reports whether the device has a touch screen and no mouse. */
 export const isTouch = () => matchMedia("(pointer: coarse)").matches;
+
+/** isWebKit is true in Safari, and in all browsers of iOS. */
+export const isWebKit = () => !!navigator.vendor?.startsWith("Apple");

@@ -5,7 +5,7 @@ import { notifies, permission } from "../account/notifications.ts";
 import { showWithWorker } from "../account/push.ts";
 import { mayPlay, playSound, soundTime, unlockSound } from "../account/sound.ts";
 import { hasAttention } from "../core/attention.ts";
-import { navigate, publicElements, type PublicElement } from "../core/element.ts";
+import { isWebKit, navigate, publicElements, type PublicElement } from "../core/element.ts";
 import { locale, t } from "../core/locale.ts";
 import { loadNames, senderName } from "../core/person.ts";
 import { isPushOn } from "../core/push.ts";
@@ -141,6 +141,9 @@ async function deliver(r: MirroredRoom, news: News) {
   const hasPlayed = needsSound && !usesWorker && (await playSound());
   if (!isPermitted || !isCurrent(mirror)) return;
 
+  // Safari does not replace a notification that has the same tag.
+  if (isWebKit()) shown.get(options.tag)?.close();
+
   const silent = !needsSound || hasPlayed;
   const notification = await (usesWorker ? showWithWorker : show)(heading, { ...options, silent });
   if (notification && isCurrent(mirror)) closeWhenOutdated(notification, news);
@@ -226,7 +229,7 @@ addEventListener("pagehide", () => {
 });
 
 // Only Safari needs this. Other browsers remember that the user has clicked.
-if (navigator.vendor?.startsWith("Apple")) {
+if (isWebKit()) {
   const unlock = () => session.configuration.sound !== false && unlockSound();
   for (const type of ["click", "keydown"]) addEventListener(type, unlock, true);
 }
