@@ -84,12 +84,27 @@ export function updateSettings(key: string, change: Partial<NotificationSettings
 
 /**
  * keepTrying repeats a call until the cluster accepts or rejects it, or until
- * the session ends. It begins after the promise previous.
+ * the session ends. It begins after the promise previous. The call is only in
+ * memory, so the browser asks before it closes the page during that time.
  */
 async function keepTrying(call: () => Promise<unknown>, previous?: Promise<unknown>) {
   const { mirror } = session;
-  await previous;
-  while (session.mirror === mirror && session.state === "open") {
+  const isActive = () => session.mirror === mirror && session.state === "open";
+  const warn = (e: Event) => {
+    if (isActive()) e.preventDefault();
+  };
+
+  addEventListener("beforeunload", warn);
+  try {
+    await previous;
+    return await retryWhile(isActive, call);
+  } finally {
+    removeEventListener("beforeunload", warn);
+  }
+}
+
+async function retryWhile(isActive: () => boolean, call: () => Promise<unknown>) {
+  while (isActive()) {
     try {
       return await call();
     } catch (err) {
