@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"example.com/chat/internal/dev/must"
 	"example.com/chat/rpc/client"
 )
 
@@ -91,6 +92,34 @@ func TestAttention_Frame(t *testing.T) {
 
 	tab.setFocused(true)
 	tab.waitFor(`ui.session.mirror.get(%q).room.readSeq === %dn`, room.ID, seq)
+}
+
+// TestAttention_FrameOfOtherOrigin: such a frame cannot see the focus of its
+// page. It needs its own focus, except on a phone.
+func TestAttention_FrameOfOtherOrigin(t *testing.T) {
+	pages.enter(t)
+	// The page can neither look into the frame, nor take the emulated focus away.
+	const script = `document.hasFocus = () => false;
+	  onmessage = () => { document.hasFocus = () => true; dispatchEvent(new Event("focus")) };
+	  setInterval(() => $find(".row", "news") && parent.postMessage($("chat-timeline").isWatched, "*"), 50)`
+	other := testSite{host: newHost(), t: t}
+	t.Cleanup(func() { must.Do(other.stop()) })
+
+	for _, isPhone := range []bool{false, true} {
+		ann, ben, room := newPair(t)
+		tab := ann.open(room.tag(), pageOptions{noPolicy: true, phone: isPhone, script: script})
+		frame := fmt.Sprintf(`<script>reports = []; onmessage = (e) => reports.push(e.data)</script>
+		  <iframe src=%q width="350" height="600"></iframe>`, eval[string](t, tab, `location.href`))
+		tab.navigate(other.url + other.serve("text/html", "", frame))
+
+		seq := ben.send(room, "news")
+		if !isPhone {
+			tab.waitFor(`reports.length > 5`)
+			tab.expect(`reports.includes(true)`, "false")
+			tab.run(`frames[0].postMessage("focus", "*")`)
+		}
+		ann.waitForMarker(room, seq)
+	}
 }
 
 // TestAttention_Start: the app opens no unread room by itself.

@@ -1,3 +1,5 @@
+import { isTouch } from "./element.ts";
+
 /**
  * hasAttention reports whether the user attends to the page: it is visible, and
  * its window has the focus. Only such a page marks anything as read, or
@@ -10,6 +12,8 @@ function hasFocus(): boolean {
   try {
     return window.top!.document.hasFocus();
   } catch {
-    return true; // A page of another origin does not reveal its focus.
+    // A page of another origin does not reveal its focus, so the frame needs
+    // that click. A phone shows only one window, and needs none.
+    return document.hasFocus() || isTouch();
   }
 }
