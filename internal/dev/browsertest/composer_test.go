@@ -281,3 +281,67 @@ func TestComposer_Rules(t *testing.T) {
 	tab.run(`$("chat-room").setAttribute("room", %q)`, direct.ID)
 	tab.sees(composerField+":disabled", "You blocked")
 }
+
+// TestComposer_EditUnsent: while the user's last message is not sent, the arrow
+// does not edit the message before it.
+func TestComposer_EditUnsent(t *testing.T) {
+	pages.enter(t)
+	ann, _, room := newPair(t)
+	ann.send(room, "earlier")
+	tab := ann.openRoom(room)
+	tab.sees(".row", "earlier")
+
+	setOffline(t, tab, true)
+	tab.fill("textarea", "Mondy")
+	tab.sees(".row.pending", "Mondy")
+	tab.press("ArrowUp")
+	tab.settle()
+	tab.expect(`$("textarea").value`, "")
+
+	tab.run(`setOffline(false); dispatchEvent(new Event("online"))`)
+	tab.hasOnce("Mondy")
+	tab.press("ArrowUp")
+	tab.hasTyped("Mondy")
+}
+
+// TestComposer_UndoInOtherRoom: the field keeps its focus in the next room, but
+// not its undo history.
+func TestComposer_UndoInOtherRoom(t *testing.T) {
+	pages.enter(t)
+	ann, _, room := newPair(t)
+	other := ann.site.newRoom(ann)
+	tab := ann.open(room.appTag())
+	tab.focus("textarea", "")
+	tab.typeText("secret\n")
+	tab.hasOnce("secret")
+
+	tab.run(`$("chat-app").room = %q`, other.ID)
+	tab.sees(".beginning", other.Name)
+	tab.sees("textarea:focus", "")
+	tab.run(`for (const command of ["undo", "undo", "redo"]) document.execCommand(command)`)
+	tab.settle()
+	tab.expect(`$("textarea").value`, "")
+
+	tab.typeText("hello\n")
+	tab.hasOnce("hello")
+}
+
+// TestComposer_PageKeys: Page Up and Page Down scroll the messages, unless the
+// field has a text.
+func TestComposer_PageKeys(t *testing.T) {
+	pages.enter(t)
+	ann, ben, room := newPair(t)
+	room.fill(40, ann, ben)
+	tab := ann.openRoom(room)
+	tab.waitForEnd("message 40")
+
+	tab.focus("textarea", "")
+	tab.press("PageUp")
+	tab.expect(lastInView+` < 35`, "true")
+	tab.press("PageDown")
+	tab.waitForEnd("message 40")
+
+	tab.insertText(strings.Repeat("line\n", 40))
+	tab.keepsPlace("Page Up in a draft", func() { tab.press("PageUp") })
+	tab.expect(`$("textarea").selectionEnd < $("textarea").value.length`, "true")
+}

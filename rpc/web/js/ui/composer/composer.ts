@@ -1,8 +1,10 @@
 import { cleanText, type Message, type MirroredMessage, type OutgoingMessage } from "chat-client";
-import { html, nothing } from "lit";
+import { html, nothing, type PropertyValues } from "lit";
+import { keyed } from "lit/directives/keyed.js";
 import { live } from "lit/directives/live.js";
 import { mayEdit, offers, type ComposerElement } from "../message/actions.ts";
 import { composerStyles } from "./composerstyles.ts";
+import { withChanges } from "../widgets/changes.ts";
 import { ask } from "../widgets/dialog.ts";
 import { draftOf, type Draft, type Typed } from "./drafts.ts";
 import { ChatElement, define, isTouch } from "../core/element.ts";
@@ -26,6 +28,9 @@ import { describeProblem, renderOriginalChoice, renderUploads, toUpload, type Up
 
 /** This many characters fill the field at its largest height. */
 const maxMeasured = 4000;
+
+/** Page Up and Page Down scroll by this share of the visible height. */
+const pageShare = 0.9;
 
 let composers = 0;
 
@@ -184,6 +189,14 @@ export class Composer extends ChatElement implements ComposerElement {
     if ((this.host as VoiceHost).voiceMessages) loadRecording().catch(() => {});
   }
 
+  /** The field of another conversation takes over the focus. */
+  protected update(changed: PropertyValues) {
+    const old = this.#field;
+    const hadFocus = old && old === (this.getRootNode() as ShadowRoot).activeElement;
+    super.update(changed);
+    if (hadFocus && !old.isConnected) this.#field.focus({ preventScroll: true });
+  }
+
   protected render() {
     const draft = this.#draft;
     const { text } = this.#typed;
@@ -197,6 +210,15 @@ export class Composer extends ChatElement implements ComposerElement {
       this.#submit();
     };
 
+    // The undo history belongs to the element, so each conversation gets a new
+    // field. Otherwise a text could return in another room.
+    const field = html`<textarea part="input" name="text" rows="1" dir=${text ? "auto" : nothing} .value=${live(text)}
+      placeholder=${label} aria-label=${label} ?disabled=${!!rejection} aria-autocomplete="list"
+      aria-controls=${selected ? id : nothing} aria-activedescendant=${selected ? `${id}-${index}` : nothing}
+      aria-describedby="${id}-pause"
+      @input=${this.#onInput} @keydown=${this.#onKey} @paste=${this.#onPaste} @blur=${this.#onBlur}
+      @keyup=${this.#followCursor} @click=${this.#followCursor}></textarea>`;
+
     return html`
       ${this.#suggestions?.render((s) => this.#complete(s))}
       <div class="notice" role="alert">${this.#renderNotice(rejection)}</div>
@@ -208,12 +230,7 @@ export class Composer extends ChatElement implements ComposerElement {
           ${mayAttach ? iconButton("attach", t("attachFiles"), () => this.#chooseFiles()) : nothing}
           <div class="grow">
             <div class=${text ? "copy" : "copy empty"} aria-hidden="true" data-text=${text.slice(0, maxMeasured) || label}></div>
-            <textarea part="input" name="text" rows="1" dir=${text ? "auto" : nothing} .value=${live(text)}
-              placeholder=${label} aria-label=${label} ?disabled=${!!rejection} aria-autocomplete="list"
-              aria-controls=${selected ? id : nothing} aria-activedescendant=${selected ? `${id}-${index}` : nothing}
-              aria-describedby="${id}-pause"
-              @input=${this.#onInput} @keydown=${this.#onKey} @paste=${this.#onPaste} @blur=${this.#onBlur}
-              @keyup=${this.#followCursor} @click=${this.#followCursor}></textarea>
+            ${keyed(this.key, field)}
           </div>
           ${rejection ? nothing : this.#renderButtons()}
         </div>
@@ -351,6 +368,7 @@ export class Composer extends ChatElement implements ComposerElement {
     const completes = key === "Tab" || (key === "Enter" && !isTypedOut);
     const submits = key === "Enter" && (!isTouch() || e.ctrlKey || e.metaKey);
     const isEmpty = !typed.text && !edit && !replyTo && !uploads.length;
+    const scrolls = (key === "PageUp" || key === "PageDown") && !e.ctrlKey && !e.metaKey && !this.#typed.text;
 
     if (selected && (key === "ArrowDown" || key === "ArrowUp")) this.#suggestions?.move(key === "ArrowUp" ? -1 : 1);
     else if (selected && completes) this.#complete(selected);
@@ -358,6 +376,7 @@ export class Composer extends ChatElement implements ComposerElement {
     else if (submits) this.#submit();
     else if (key === "Escape" && (edit || replyTo)) this.#cancel();
     else if (key === "ArrowUp" && isEmpty) this.#editLast();
+    else if (scrolls) this.#scrollMessages(key === "PageUp" ? -1 : 1);
     else return;
 
     e.preventDefault();
@@ -429,8 +448,16 @@ export class Composer extends ChatElement implements ComposerElement {
 
   #editLast() {
     const mirrored = session.mirror.get(this.key);
-    const m = mirrored?.current && mirrored.messages.findLast((m) => m.sender === session.user && !m.deleteTime);
+    // The user's last message may not be loaded, or not be sent yet.
+    if (!mirrored?.current || mirrored.outgoing.length) return;
+
+    const m = withChanges(mirrored).messages.findLast((m) => m.sender === session.user && !m.deleteTime);
     if (m && mayEdit(m, this.key) && offers(this, "edit")) this.edit(m);
+  }
+
+  #scrollMessages(pages: number) {
+    const view = this.closest(".pane")?.querySelector("chat-timeline > .scroll");
+    view?.scrollBy(0, pages * pageShare * view.clientHeight);
   }
 
   #complete({ text, chosen }: Suggestion) {
