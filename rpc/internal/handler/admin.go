@@ -64,6 +64,10 @@ const (
 	rankWholeName                           // it is another name, or the display name
 	rankPartOfName
 
+	// unranked has all matches. It is for a list without a pattern, and for one
+	// that an earlier version has begun, which may still lack the whole names.
+	unranked
+
 	rankStep = 1 << 62
 )
 
@@ -78,7 +82,7 @@ func (s adminService) ListRooms(ctx context.Context, r *adminpb.ListRoomsRequest
 	}
 	name, _ := s.accountName("user", r.User) // no account has an empty name
 	if pattern.matchesAll() {
-		after = max(after, rankPartOfName)
+		after = max(after, unranked)
 	}
 
 	page := &matchPage[*chatpb.Room, uint64]{service: s.Service, size: p.size, isSearch: !pattern.matchesAll()}
@@ -107,14 +111,23 @@ func (s adminService) ListRooms(ctx context.Context, r *adminpb.ListRoomsRequest
 	return &adminpb.ListRoomsResponse{Rooms: page.results, NextPageToken: encodeRankedToken(next)}, err
 }
 
-// encodeRankedToken returns the page token for a position of ListRooms. Earlier
-// versions have no ranks. So the token of the last rank is the plain ID, and the
-// others are negative, which those versions reject.
+// encodeRankedToken returns the page token for a position of ListRooms.
+//
+// Earlier versions have no ranks, and their token is the plain ID. They can also
+// continue rankPartOfName, so its token only adds a leading zero. In the other
+// ranks they would skip rooms, so these have negative tokens, which they reject.
 func encodeRankedToken(position uint64) string {
-	if position == 0 {
+	number := strconv.FormatInt(int64(position-rankPartOfName), 10)
+	switch {
+	case position == 0:
 		return ""
+	case position >= unranked:
+		return encodeNumberToken(position - unranked)
+	case position >= rankPartOfName:
+		return encodePageToken("0" + number)
+	default:
+		return encodePageToken(number)
 	}
-	return encodePageToken(strconv.FormatInt(int64(position-rankPartOfName), 10))
 }
 
 // parseRankedPage is parseNumberedPage for the tokens of encodeRankedToken.
@@ -123,17 +136,20 @@ func parseRankedPage(size int32, token string) (p pageRequest, position uint64, 
 		return p, 0, err
 	}
 	n, err := strconv.ParseInt(p.after, 10, 64)
-	if err != nil {
+	if err != nil || n >= rankStep {
 		return p, 0, errPageToken
+	}
+
+	if isPlainID := n > 0 && p.after[0] != '0'; isPlainID {
+		return p, uint64(n) + unranked, nil
 	}
 	return p, uint64(n) + rankPartOfName, nil
 }
 
-// queryForRank returns the query for the rooms with a rank. Without a pattern,
-// all rooms have the last rank.
+// queryForRank returns the query for the rooms with a rank.
 func queryForRank(p namePattern, rank uint64) *state.NameQuery {
-	if p.matchesAll() {
-		return nil
+	if rank == unranked {
+		return p.query()
 	}
 
 	return p.queryFunc(func(e namecache.Entry) bool {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"google.golang.org/protobuf/proto"
 
@@ -33,6 +34,12 @@ func (s adminService) ListAccounts(
 	wholeName, _ := s.accountName("pattern", r.Pattern) // no account has an empty name
 	const beforeAllNames = "\x00"
 
+	// A list that an earlier version has begun may still lack the whole name. So
+	// other tokens end with a mark, which does not change their place among names.
+	const wholeNameMark = "\x00"
+	start, hasMark := strings.CutSuffix(p.after, wholeNameMark)
+	isWholeNameFirst := hasMark || start == ""
+
 	page := &matchPage[*adminpb.ManagedAccount, string]{service: s.Service, size: p.size, isSearch: !pattern.matchesAll()}
 	page.read = func(v *state.View, after string, limit int, add func(*adminpb.ManagedAccount, string) bool) (string, error) {
 		addAccount := func(a state.Account, position string) bool {
@@ -47,11 +54,14 @@ func (s adminService) ListAccounts(
 			}
 		}
 		return v.Accounts(after, limit, pattern.query(), func(a state.Account) bool {
-			return a.Name == wholeName || addAccount(a, a.Name)
+			return (isWholeNameFirst && a.Name == wholeName) || addAccount(a, a.Name)
 		})
 	}
 
-	next, err := page.fill(ctx, p.after, roundDownName)
+	next, err := page.fill(ctx, start, roundDownName)
+	if next != "" && isWholeNameFirst {
+		next += wholeNameMark
+	}
 	return &adminpb.ListAccountsResponse{Accounts: page.results, NextPageToken: encodePageToken(next)}, err
 }
 

@@ -327,7 +327,13 @@ func TestAdminListRooms_WholeNameFirst(t *testing.T) {
 	assert.Equal(t, 1204, len(got))
 
 	request.PageToken = encodeNumberToken(roomNumber(got[1202])) // as from a version without ranks
-	assert.Equal(t, "kim1199-hidden", joinNames(must.Get(adminService{Service: c.Service}.ListRooms(ctx, request)).Rooms))
+	request.PageSize = 2
+	for _, want := range [][]string{{got[1203], byDisplayName}, {private, keyed}} {
+		r := must.Get(adminService{Service: c.Service}.ListRooms(ctx, request))
+		assert.Equal(t, 2, len(r.Rooms))
+		assert.Equal(t, want, []string{r.Rooms[0].Id, r.Rooms[1].Id})
+		request.PageToken = r.NextPageToken
+	}
 }
 
 func TestAdminListAccounts_WholeNameFirst(t *testing.T) {
@@ -347,6 +353,14 @@ func TestAdminListAccounts_WholeNameFirst(t *testing.T) {
 			request.PageToken = r.NextPageToken
 		}
 		assert.Equal(t, []string{"tom", "atom", "tomas"}, got)
+	}
+
+	// An earlier version has begun this list, in the order of the names.
+	request := &adminpb.ListAccountsRequest{Pattern: "Tom", PageSize: 1, PageToken: encodePageToken("a")}
+	for _, want := range []string{"atom", "tom", "tomas"} {
+		r := must.Get(adminService{Service: h.Service}.ListAccounts(ctx, request))
+		assert.Equal(t, want, r.Accounts[0].Account.Name)
+		request.PageToken = r.NextPageToken
 	}
 }
 
