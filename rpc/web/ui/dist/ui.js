@@ -10,5 +10,5 @@
   temml: MIT
 */
 import "./client.js";
-import "./ui/chunk-45WHJYUQ.js";
-export * from "./ui/index-M6YQDU6I.js";
+import "./ui/chunk-JXDR3F7M.js";
+export * from "./ui/index-2L6AQ7UQ.js";

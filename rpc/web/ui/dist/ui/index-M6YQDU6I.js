@@ -1,1 +1,0 @@
-import{bb as g,cb as h,db as i,eb as j,fb as k,gb as l,q as a,r as b,s as c,u as d,w as e,za as f}from"./chunk-45WHJYUQ.js";export{g as ChatAdmin,h as ChatApp,j as ChatPopup,i as ChatRoom,k as ChatRoomList,l as ChatUnread,d as addStrings,b as configure,c as logout,f as registerCard,a as session,e as t};
