@@ -74,9 +74,9 @@ func (d *devices) apply(user string, n notification, since time.Time) (_ notific
 		}
 		isCovered = true
 		if n.Action == actionClose {
-			// Most members of a deleted room have no notification of it, so
+			// Most members have no notification of a bulk of messages, so
 			// only a known notification makes that a deletion.
-			n.IsDeletion = n.IsDeletion || n.isRoomDeleted
+			n.IsDeletion = n.IsDeletion || n.isBulkDeletion
 			d.addLeftover(user, shown, &n)
 			delete(u.shown, tag)
 			d.size--

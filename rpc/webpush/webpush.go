@@ -152,7 +152,7 @@ type notification struct {
 	IsDeletion bool `json:"isDeletion,omitempty"`
 
 	tokens         []string
-	isRoomDeleted  bool
+	isBulkDeletion bool // of a room, or of its expired messages
 	closesLeftover bool // see [leftover]
 
 	// These fields are zero until an attempt has failed.
@@ -294,8 +294,8 @@ func newNotification(e chat.Event, r chat.Recipient) notification {
 		n.Action = actionUpdate
 	default:
 		isExpiry := e.Kind == client.RoomChanged
-		n.IsDeletion = deletesMessage(e) || isExpiry
-		n.isRoomDeleted = deletesRoom(e)
+		n.IsDeletion = deletesMessage(e)
+		n.isBulkDeletion = deletesRoom(e) || isExpiry
 		return n
 	}
 
