@@ -253,7 +253,7 @@ func TestMoveTenant(t *testing.T) {
 		s.runTool(b, fmt.Sprintf("admin ensure-room acme:%d ann ben", i))
 	}
 	s.route("acme", "b")
-	must.Do(deleteTenant(ctx, a.Client, "acme", acme))
+	must.Do(deleteTenantWith(ctx, a.Client, "acme", acme, nil))
 	must.Do(setDisabled(ctx, a.Client, []string{"sam"}, false))
 
 	setOffline(t, ben, false)

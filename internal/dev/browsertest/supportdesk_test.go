@@ -435,11 +435,15 @@ func exportUser(ctx context.Context, node *chat.Node, user string, w io.Writer) 
 // the other rooms that only they use, and the rooms whose keys begin with its ID
 // and a colon.
 func deleteTenant(ctx context.Context, host *admin.Client, tenant string, users []string) error {
-	prefix := tenant + ":"
-	extraRooms, err := exporter.FindExtraRooms(ctx, host, exporter.Options{KeyPrefix: prefix, Users: users})
+	extraRooms, err := exporter.FindExtraRooms(ctx, host, exporter.Options{KeyPrefix: tenant + ":", Users: users})
 	if err != nil {
 		return err
 	}
+	return deleteTenantWith(ctx, host, tenant, users, extraRooms)
+}
+
+// deleteTenantWith is deleteTenant with a given list of those other rooms.
+func deleteTenantWith(ctx context.Context, host *admin.Client, tenant string, users, extraRooms []string) error {
 	for _, id := range extraRooms {
 		_, err := host.DeleteRoom(ctx, &adminpb.DeleteRoomRequest{RoomId: id})
 		if err != nil && !errors.Is(err, client.ErrNoSuchRoom) {
@@ -463,7 +467,7 @@ func deleteTenant(ctx context.Context, host *admin.Client, tenant string, users 
 		}
 	}
 
-	return deleteRooms(ctx, host, "", func(r *chatpb.Room) bool { return strings.HasPrefix(r.Key, prefix) })
+	return deleteRooms(ctx, host, "", func(r *chatpb.Room) bool { return strings.HasPrefix(r.Key, tenant+":") })
 }
 
 // deleteRooms deletes the matching rooms of a user, or of the cluster for "".

@@ -71,7 +71,7 @@ type Summary struct {
 
 	// ExtraRooms has the IDs of the rooms that the export of a part has only
 	// because no outsider occurs in them, such as public and archived rooms.
-	// [FindExtraRooms] returns them without an export.
+	// Delete them at the end of a move. Without an export, use [FindExtraRooms].
 	ExtraRooms []string `json:"extra_rooms"`
 }
 
@@ -124,9 +124,10 @@ func Export(ctx context.Context, cluster *admin.Client, name string, o Options) 
 // Delete these rooms before the users, because they are found through the users;
 // see examples/docs/howto/users.md.
 //
-// The result is [Summary.ExtraRooms] of an export with the same options. The
-// function reads the messages of these rooms, but no files, and writes nothing.
-// cluster needs the same rights as for [Export].
+// The result is [Summary.ExtraRooms] of an export with the same options, except
+// for the rooms to which the application has given a key without KeyPrefix. These
+// may be another tenant's. The function reads messages, but no files, and writes
+// nothing. cluster needs the same rights as for [Export].
 func FindExtraRooms(ctx context.Context, cluster *admin.Client, o Options) ([]string, error) {
 	e := &exporter{Options: o, cluster: cluster, users: map[string]bool{}}
 	if err := e.exportListedUsers(ctx); err != nil {

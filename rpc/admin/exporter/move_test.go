@@ -2,6 +2,7 @@ package exporter_test
 
 import (
 	"archive/zip"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -119,14 +120,15 @@ func exportTenant(t *testing.T, from *admin.Client) (file string, summary export
 func (m move) finish() {
 	ctx := m.t.Context()
 	must.Do(setDisabled(ctx, m.to, m.locked, false))
-	must.Do(deleteTenant(ctx, m.from, "acme", acme))
+	must.Do(deleteTenantWith(ctx, m.from, "acme", acme, m.summary.ExtraRooms))
 	must.Do(setDisabled(ctx, m.from, []string{"sam"}, false))
 }
 
 func (m move) giveUp() {
 	ctx := m.t.Context()
 	must.Do(setDisabled(ctx, m.from, m.locked, false))
-	must.Do(deleteTenant(ctx, m.to, "acme", acme))
+	_, atTarget := exportTenant(m.t, m.to)
+	must.Do(deleteTenantWith(ctx, m.to, "acme", acme, atTarget.ExtraRooms))
 }
 
 // expectStaysDeleted imports the file again into a cluster that has deleted the
@@ -378,15 +380,16 @@ func TestDeleteTenant_PublicRooms(t *testing.T) {
 		must.Get(ann.CreateRoom(ctx, "visited"))
 		writeAndLeave(gus, must.Get(gus.JoinRoom(ctx, "visited")))
 		must.Get(gus.CreateRoom(ctx, "foreign"))
+		must.Get(host.EnsureRoom(ctx, admin.Room{Key: "globex:order", Members: []string{"ann"}}))
 
 		for range 2 { // a retry deletes nothing more
 			assert.NoError(t, deleteTenant(ctx, host, "acme", acme))
 
 			var remaining []string
 			for _, room := range must.Get(host.ListRooms(ctx, &adminpb.ListRoomsRequest{})).Rooms {
-				remaining = append(remaining, room.Name)
+				remaining = append(remaining, cmp.Or(room.Key, room.Name))
 			}
-			assert.Equal(t, []string{"joined", "visited", "foreign"}, remaining)
+			assert.Equal(t, []string{"joined", "visited", "foreign", "globex:order"}, remaining)
 		}
 	})
 }
@@ -397,7 +400,7 @@ func TestMove_Guide(t *testing.T) {
 	guides := read("../../../examples/docs/howto/capacity.md") + read("../../../examples/docs/howto/users.md")
 	functions := regexp.MustCompile(`(?s)\nfunc (listEnabled|setDisabled|delete\w+)\(.*?\n}\n`).FindAllString(read("move_test.go"), -1)
 
-	assert.Equal(t, 4, len(functions))
+	assert.Equal(t, 5, len(functions))
 	for _, f := range functions {
 		assert.True(t, strings.Contains(guides, f), "no guide has%s", f)
 	}
@@ -432,11 +435,15 @@ func setDisabled(ctx context.Context, host *admin.Client, users []string, disabl
 // the other rooms that only they use, and the rooms whose keys begin with its ID
 // and a colon.
 func deleteTenant(ctx context.Context, host *admin.Client, tenant string, users []string) error {
-	prefix := tenant + ":"
-	extraRooms, err := exporter.FindExtraRooms(ctx, host, exporter.Options{KeyPrefix: prefix, Users: users})
+	extraRooms, err := exporter.FindExtraRooms(ctx, host, exporter.Options{KeyPrefix: tenant + ":", Users: users})
 	if err != nil {
 		return err
 	}
+	return deleteTenantWith(ctx, host, tenant, users, extraRooms)
+}
+
+// deleteTenantWith is deleteTenant with a given list of those other rooms.
+func deleteTenantWith(ctx context.Context, host *admin.Client, tenant string, users, extraRooms []string) error {
 	for _, id := range extraRooms {
 		_, err := host.DeleteRoom(ctx, &adminpb.DeleteRoomRequest{RoomId: id})
 		if err != nil && !errors.Is(err, client.ErrNoSuchRoom) {
@@ -460,7 +467,7 @@ func deleteTenant(ctx context.Context, host *admin.Client, tenant string, users 
 		}
 	}
 
-	return deleteRooms(ctx, host, "", func(r *chatpb.Room) bool { return strings.HasPrefix(r.Key, prefix) })
+	return deleteRooms(ctx, host, "", func(r *chatpb.Room) bool { return strings.HasPrefix(r.Key, tenant+":") })
 }
 
 // deleteRooms deletes the matching rooms of a user, or of the cluster for "".

@@ -101,7 +101,9 @@ func (p *part) exportOtherRooms(ctx context.Context) error {
 		}
 
 		// A closed order of another tenant may have only cards and answers of bots.
-		mayBeForeign := p.hasOtherKey[id] && !p.hasMember[id]
+		// A listed member is evidence enough for an export, but not for a deletion
+		// without a copy.
+		mayBeForeign := p.hasOtherKey[id] && (!p.hasMember[id] || p.out == nil)
 
 		isOwn, outsiders, err := p.examineRoom(ctx, id)
 		switch {
