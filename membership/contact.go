@@ -65,8 +65,8 @@ type contact struct {
 	// because the first call of this leader has not ended.
 	isAssumed bool
 
-	// firstReport is [nodeinfo.Info.Contacts] of the first response. Only the
-	// previous leader has any.
+	// firstReport is [nodeinfo.Info.Contacts] of the first response. Only a
+	// recent leader has any.
 	firstReport []nodeinfo.Contact
 
 	// next receives the contact after the running call. It is nil if no call
@@ -196,12 +196,19 @@ func isAwaited(s nodeinfo.Server, contacts map[string]contact) bool {
 		return false
 	}
 
+	// Two leaders may have ended within a second, and only the later one may know
+	// of a stop. So each report must name the server.
+	isServer := func(r nodeinfo.Contact) bool { return r.ServerID == s.ServerID }
+	isNamed := false
 	for _, c := range contacts {
-		if slices.ContainsFunc(c.firstReport, func(r nodeinfo.Contact) bool { return r.ServerID == s.ServerID }) {
-			return true
+		switch {
+		case slices.ContainsFunc(c.firstReport, isServer):
+			isNamed = true
+		case len(c.firstReport) > 0:
+			return false
 		}
 	}
-	return false
+	return isNamed
 }
 
 // inheritContacts returns the contacts with which a new leader begins.

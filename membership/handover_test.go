@@ -330,3 +330,15 @@ func TestContactServers_NewLeader(t *testing.T) {
 		assert.True(t, m.serverStates(fourServers, nil)[3].stays())
 	})
 }
+
+// TestIsAwaited: a new leader waits for a standby only if each of its predecessors
+// has counted on it.
+func TestIsAwaited(t *testing.T) {
+	standby := nodeinfo.Server{ServerID: "d"}
+	with := contact{firstReport: []nodeinfo.Contact{{ServerID: "c"}, {ServerID: "d"}}}
+	without := contact{firstReport: []nodeinfo.Contact{{ServerID: "c"}}}
+
+	assert.False(t, isAwaited(standby, map[string]contact{"a": {}, "b": {}}))
+	assert.True(t, isAwaited(standby, map[string]contact{"a": with, "b": {}}))
+	assert.False(t, isAwaited(standby, map[string]contact{"a": with, "b": without}))
+}

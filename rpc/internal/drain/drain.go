@@ -77,6 +77,7 @@ type Drainer struct {
 	reverseOnce  sync.Once
 	announceOnce sync.Once   // for the log line of HandleServerShutdown
 	isRequested  atomic.Bool // the application has called Drain
+	isOverdue    atomic.Bool // Drain has ended its wait for a handover that had begun before
 	started      atomic.Bool
 	done         chan struct{} // closed when the first call of drain returns
 	transferring chan struct{} // one slot; held by TransferLeadership
@@ -116,6 +117,7 @@ func (d *Drainer) Drain(ctx context.Context) error {
 	// HandleServerShutdown may have begun, without knowing this deadline.
 	if d.started.Load() {
 		d.awaitHandover(ctx, applicationLimit)
+		d.isOverdue.Store(true)
 	}
 	err := d.drain(ctx, applicationLimit)
 	if err = errors.Join(d.handover.takeError(), err); err != nil {

@@ -69,10 +69,11 @@ func (d *Drainer) extendForCopy(ctx context.Context, limit timeLimit) (context.C
 }
 
 // awaitCopy returns at once if the quorum needs no running copy. Otherwise it
-// allows for an interruption, and for the handover after the copy.
+// allows for an interruption, and for the handover after the copy. A deadline
+// that the application gives meanwhile ends the wait.
 func (d *Drainer) awaitCopy(ctx context.Context) {
 	var lastSeen time.Time
-	for ctx.Err() == nil {
+	for ctx.Err() == nil && !d.isOverdue.Load() {
 		if d.options.Membership.QuorumNeedsCopy(ctx) {
 			lastSeen = time.Now()
 		}

@@ -80,22 +80,33 @@ func (i *inbox) installSnapshot(req *raft.InstallSnapshotRequest, data io.Reader
 }
 
 // SnapshotBytes returns a number that rises while this node receives a
-// snapshot. Only the first transfer of each leader counts, because a transfer
-// that fails again and again is no progress.
+// snapshot.
 func (t *Transport) SnapshotBytes() int64 { return t.inbox.received.bytes.Load() }
+
+// maxCountedTransfers is how many transfers of each leader count as progress. A
+// connection may break, but a transfer that fails again and again is stuck.
+const maxCountedTransfers = 3
 
 // snapshotCounter has the result of [Transport.SnapshotBytes].
 type snapshotCounter struct {
-	term  uint64 // of the last transfer; the slot of the inbox guards it
 	bytes atomic.Int64
+
+	// The slot of the inbox guards the fields below.
+	term      uint64 // of the last transfer
+	transfers int    // in that term
 }
 
 // count returns the reader for a transfer that begins.
 func (c *snapshotCounter) count(term uint64, data io.Reader) io.Reader {
-	if term == c.term {
+	if term != c.term {
+		c.term = term
+		c.transfers = 0
+	}
+
+	c.transfers++
+	if c.transfers > maxCountedTransfers {
 		return data
 	}
-	c.term = term
 	return io.TeeReader(data, c)
 }
 
