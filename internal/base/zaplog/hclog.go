@@ -6,6 +6,7 @@ import (
 	"io"
 	"log"
 	"slices"
+	"strings"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
@@ -54,19 +55,28 @@ func raftLevel(level hclog.Level, args []any) zapcore.Level {
 // isExpectedError reports whether the arguments of a line of raft describe an
 // error that is no fault of this node. Such an error is about another server,
 // about a log entry that the leader has removed and replaces by a snapshot,
-// about a snapshot without new entries, or about the shutdown of raft.
+// about a snapshot that comes too early, or about the shutdown of raft.
 func isExpectedError(args []any) bool {
 	for i := 0; i+1 < len(args); i += 2 {
 		if args[i] == "peer" || args[i] == "target" {
 			return true
 		}
 		err, _ := args[i+1].(error)
-		if errors.Is(err, raft.ErrLogNotFound) || errors.Is(err, raft.ErrRaftShutdown) ||
-			errors.Is(err, raft.ErrNothingNewToSnapshot) {
+		if errors.Is(err, raft.ErrLogNotFound) || errors.Is(err, raft.ErrRaftShutdown) || isEarlySnapshot(err) {
 			return true
 		}
 	}
 	return false
+}
+
+// isEarlySnapshot reports whether raft has declined a snapshot because there are
+// no new entries, or because the node has not applied the last change of the
+// servers yet, as while it catches up. The second error has only its text.
+func isEarlySnapshot(err error) bool {
+	if err == nil {
+		return false
+	}
+	return errors.Is(err, raft.ErrNothingNewToSnapshot) || strings.HasPrefix(err.Error(), "cannot take snapshot now")
 }
 
 func (h hclogLogger) Log(level hclog.Level, msg string, args ...any) {

@@ -21,11 +21,14 @@ func TestNewHC_Levels(t *testing.T) {
 	l.Error("failed to make requestVote RPC", "target", raft.Server{ID: "n2"}, "error", errors.New("connection refused"))
 	l.Error("failed to get log", "index", 7, "error", fmt.Errorf("entry 7: %w", raft.ErrLogNotFound))
 	l.Error("failed to take snapshot", "error", raft.ErrNothingNewToSnapshot)
+	l.Error("failed to take snapshot", "error",
+		errors.New("cannot take snapshot now, wait until the configuration entry at 9 has been applied (have applied 7)"))
 	l.Warn("heartbeat timeout reached, starting election")
 	l.Info("election won")
 
 	for i, want := range []zapcore.Level{
 		zap.ErrorLevel,
+		zap.DebugLevel,
 		zap.DebugLevel,
 		zap.DebugLevel,
 		zap.DebugLevel,
