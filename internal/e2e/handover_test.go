@@ -6,6 +6,7 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
 	"sync"
@@ -512,6 +513,28 @@ func TestHandover_CloseAfterFailure(t *testing.T) {
 		grace := within(t, 15*time.Second)
 
 		drainTogether(grace, old)
+		assert.NoError(t, grace.Err())
+	})
+}
+
+// TestHandover_DeadlineEndsCopy: after the shutdown of their HTTP servers, the old
+// nodes would wait for the whole copy. The deadline of a later Drain ends that wait,
+// so that Close has time for the backup.
+func TestHandover_DeadlineEndsCopy(t *testing.T) {
+	heavy.Only(t)
+	runFleet(t, func(t *testing.T, f *fleet) {
+		f.sites = map[*chat.Node]*http.Server{}
+		old, _ := startSlowCopies(t, f)
+		forLinksToSuccessors(func(a, b string) { f.net.SetBandwidth(a, b, 50_000) })
+		for _, n := range old {
+			go func() { _ = f.sites[n].Shutdown(t.Context()) }()
+		}
+		time.Sleep(2 * time.Second)
+
+		grace := within(t, 40*time.Second)
+		for _, err := range drainTogether(grace, old) {
+			assert.IsError(t, err, chat.ErrHandoverFailed)
+		}
 		assert.NoError(t, grace.Err())
 	})
 }

@@ -43,6 +43,9 @@ type fleet struct {
 	tls     func(id string) *tls.Config // may be nil
 	change  func(*chat.Options)
 
+	// Unless sites is nil, gRPC runs on an HTTP server, which serve adds here.
+	sites map[*chat.Node]*http.Server
+
 	mu       sync.Mutex // guards the fields below
 	records  map[string][]netip.Addr
 	backends []netip.Addr // of the load balancer
@@ -165,6 +168,12 @@ func (f *fleet) serve(node *chat.Node, o chat.Options, l net.Listener) {
 	node.Register(server)
 
 	switch {
+	case f.sites != nil:
+		site.Handler = server
+		site.Protocols = &http.Protocols{}
+		site.Protocols.SetUnencryptedHTTP2(true)
+		f.sites[node] = site
+		go func() { _ = site.Serve(l) }()
 	case strings.HasPrefix(o.Advertise, "https:"):
 		go func() { _ = site.ServeTLS(l, "", "") }()
 	case strings.HasPrefix(o.Advertise, "http:"):

@@ -9,6 +9,7 @@ import (
 
 	"github.com/alecthomas/assert/v2"
 
+	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/dev/must"
 	"example.com/chat/rpc/chattest"
 	"example.com/chat/rpc/client"
@@ -106,6 +107,30 @@ func TestDeliver_Apple(t *testing.T) {
 			})
 		})
 	}
+}
+
+// A new leader does not know what an iPhone shows. It reports the deletion of an
+// unread message, but no expiry, which would alert each member with a backlog.
+func TestDeliver_AppleNewLeader(t *testing.T) {
+	heavy.Only(t)
+	synctest.Test(t, func(t *testing.T) {
+		s := newScene(t, 3)
+		s.setEndpoint(s.ben, appleEndpoint)
+		s.send("one")
+		s.expectPushes("one")
+		s.send("two")
+		s.expectPushes("two")
+		time.Sleep(2 * time.Second) // until the sink has committed its position
+		s.cluster.Leader().Stop()
+
+		must.Do(s.ada.Delete(s.ctx, s.room, 2))
+		time.Sleep(2 * time.Second)
+		s.expectPushes("deleted")
+
+		must.Get(s.ada.UpdateRoom(s.ctx, s.room, client.RoomUpdate{Rules: &client.Rules{Retention: time.Minute}}))
+		time.Sleep(3 * time.Minute)
+		s.expectPushes("")
+	})
 }
 
 // A deletion reaches Apple's service, whatever replaces it in the queue.
