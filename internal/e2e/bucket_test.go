@@ -136,6 +136,7 @@ func TestBucket_Copy(t *testing.T) {
 // cluster, in which anybody could register the names of the users. They also
 // wait while they cannot read the bucket. An empty bucket ends the wait.
 func TestBucket_AllDisksLost(t *testing.T) {
+	heavy.OrRace(t)
 	synctest.Test(t, func(t *testing.T) {
 		b := buckettest.NewMemory()
 		c := chattest.New(t, 3, chattest.WithOptions(func(_ int, o *chat.Options) { o.Bucket = b }))

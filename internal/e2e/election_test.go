@@ -12,6 +12,7 @@ import (
 	"github.com/alecthomas/assert/v2"
 
 	"example.com/chat"
+	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/dev/must"
 	"example.com/chat/membership/cluster"
 	"example.com/chat/rpc/chattest"
@@ -38,6 +39,7 @@ func (f *firewall) block(from, to *chattest.Node) { f.rules.Store([2]string{from
 // TestElection_HealthyLeaderStays repeats disturbances that are no reason for an
 // election.
 func TestElection_HealthyLeaderStays(t *testing.T) {
+	heavy.OrRace(t)
 	restart := func(n *chattest.Node) {
 		n.Kill()
 		n.Restart()

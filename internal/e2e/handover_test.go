@@ -666,6 +666,7 @@ func TestHandover_DeadlineAfterShutdown(t *testing.T) {
 // TestHandover_NoLeader: a voter that is cut off reports its failed handover. Nodes
 // that all stop report nothing.
 func TestHandover_NoLeader(t *testing.T) {
+	heavy.OrRace(t)
 	synctest.Test(t, func(t *testing.T) {
 		c := chattest.New(t, 5)
 		n := c.Others(c.Leader())[0]

@@ -513,6 +513,7 @@ func TestOneProcess_Requests(t *testing.T) {
 
 // A sink hears of a gap only if the restore may have lost changes.
 func TestOneProcess_SinkGaps(t *testing.T) {
+	heavy.OrRace(t)
 	var gaps atomic.Int32
 	countGaps := func(_ context.Context, _ *chat.Node, events []chat.Event) error {
 		for _, e := range events {

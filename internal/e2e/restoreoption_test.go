@@ -61,6 +61,7 @@ func expectWaiting(t *testing.T, n *chattest.Node, text string) {
 // TestRestoreOption loses all disks twice, after a shutdown and after a crash.
 // The same options must bring back the messages and the session each time.
 func TestRestoreOption(t *testing.T) {
+	heavy.OrRace(t)
 	for _, nodes := range []int{1, 3} {
 		synctest.Test(t, func(t *testing.T) {
 			b := buckettest.NewMemory()

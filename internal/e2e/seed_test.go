@@ -222,6 +222,7 @@ func expectNoCluster(t *testing.T, nodes []*chat.Node, reason string) {
 // TestSeed_Forms starts three nodes whose only seed is a name of all three. They
 // form a cluster without a warning.
 func TestSeed_Forms(t *testing.T) {
+	heavy.OrRace(t)
 	ca := newAuthority(t)
 	for name, tt := range map[string]struct {
 		format    string
@@ -366,6 +367,7 @@ func TestSeed_MembersAreSilent(t *testing.T) {
 
 // TestSeed_UnusedAddresses gives the name addresses that drop all packets.
 func TestSeed_UnusedAddresses(t *testing.T) {
+	heavy.OrRace(t)
 	ipv6 := func(i int) netip.Addr { return netip.MustParseAddr(fmt.Sprint("fd00::", i)) }
 	for name, tt := range map[string]struct {
 		working, unused []netip.Addr

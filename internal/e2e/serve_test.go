@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"example.com/chat"
+	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/dev/must"
 	"example.com/chat/rpc/chatpb"
 	"example.com/chat/rpc/chattest"
@@ -66,6 +67,7 @@ func TestServe(t *testing.T) {
 // nodes with the options of a cluster. Whichever starts first, they have the
 // old message.
 func TestDefaults_Grow(t *testing.T) {
+	heavy.OrRace(t)
 	for name, delay := range map[string]time.Duration{"together": 0, "the old node last": time.Minute} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -22,6 +22,7 @@ import (
 
 	"example.com/chat"
 	"example.com/chat/internal/base/testknobs"
+	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/dev/must"
 	"example.com/chat/internal/dev/simnet"
 )
@@ -74,6 +75,7 @@ func startSetup(
 // TestSetup makes one mistake in each case, and expects that a log says within
 // 15 seconds what to change. With -v, it prints the logs.
 func TestSetup(t *testing.T) {
+	heavy.OrRace(t)
 	t.Parallel()
 	ca := newAuthority(t)
 	withTLS := grpc.Creds(credentials.NewTLS(&tls.Config{Certificates: []tls.Certificate{ca.nodeCertificate("x")}}))
@@ -151,6 +153,7 @@ func TestSetup(t *testing.T) {
 // TestSetup_OneAfterAnother: nodes with a correct setup log no warning while
 // they wait for each other, and the first node names its seeds briefly.
 func TestSetup_OneAfterAnother(t *testing.T) {
+	heavy.OrRace(t)
 	type dialer = func(context.Context, string) (net.Conn, error)
 	for name, tt := range map[string]struct {
 		change func(s *setup, dial dialer)

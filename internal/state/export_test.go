@@ -8,6 +8,7 @@ import (
 	"github.com/alecthomas/assert/v2"
 	"google.golang.org/protobuf/proto"
 
+	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/dev/must"
 	"example.com/chat/internal/dev/randomized"
 	"example.com/chat/internal/state/statetest"
@@ -18,6 +19,7 @@ import (
 // and the lists agree with the records. The export of the result does not depend
 // on the size of its pages, and ends from any cursor.
 func TestMigration_Random(t *testing.T) {
+	heavy.OrRace(t)
 	limitActiveRooms(t, 3)
 	randomized.Run(t, randomized.Seeds{Count: 6}, func(t *testing.T, seed uint64) {
 		h := newHarness(t)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/alecthomas/assert/v2"
 
+	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/dev/must"
 	"example.com/chat/internal/dev/randomized"
 	"example.com/chat/internal/state/namecache"
@@ -28,6 +29,7 @@ func nameContains(part string) *NameQuery {
 // random commands, restarts and gaps in the IDs. An old view searches too, and
 // must neither see nor spoil the names of a new view.
 func TestNameSearch_Random(t *testing.T) {
+	heavy.OrRace(t)
 	randomized.Run(t, randomized.Seeds{Count: 4}, func(t *testing.T, seed uint64) {
 		h := newHarness(t)
 		g := statetest.NewGenerator(seed)

@@ -32,6 +32,7 @@ import (
 // DESIGN.md lists the invariants. In every fourth schedule, the first cluster
 // only has elections and quick restarts.
 func TestLease_Random(t *testing.T) {
+	heavy.OrRace(t)
 	seeds := randomized.Seeds{Count: heavy.Choose(12, 1000), Regressions: []uint64{154}, Parallel: true}
 	randomized.Run(t, seeds, func(t *testing.T, seed uint64) {
 		synctest.Test(t, func(t *testing.T) {

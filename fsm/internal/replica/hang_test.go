@@ -12,6 +12,7 @@ import (
 	"go.uber.org/zap/zapcore"
 	"go.uber.org/zap/zaptest/observer"
 
+	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/dev/must"
 )
 
@@ -19,6 +20,7 @@ import (
 // whichever file it belongs to, and only while it lasts. The node does not fail,
 // and can be closed during the next such write.
 func TestReplica_Hangs(t *testing.T) {
+	heavy.OrRace(t)
 	for name, tt := range map[string]struct {
 		part string // of the file's name
 		do   func(m *machine)

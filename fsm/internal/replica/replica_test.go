@@ -105,6 +105,7 @@ func TestReplica_Disk(t *testing.T) {
 // before or after their start. If the disk of one node fails at any of the
 // first writes, the node reports it.
 func TestBootstrap(t *testing.T) {
+	heavy.OrRace(t)
 	for _, adoptLater := range []bool{false, true} {
 		for writes := range int64(8) {
 			t.Run(fmt.Sprint(adoptLater, writes), func(t *testing.T) {

@@ -24,6 +24,7 @@ import (
 	"google.golang.org/grpc"
 
 	"example.com/chat"
+	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/dev/must"
 	"example.com/chat/internal/state"
 	"example.com/chat/rpc/admin"
@@ -85,6 +86,7 @@ func texts(t *testing.T, user *client.Client, key string) (texts []string) {
 
 // TestExport_OmitsWhatIsGone exports before the cleanup has removed anything.
 func TestExport_OmitsWhatIsGone(t *testing.T) {
+	heavy.OrRace(t)
 	synctest.Test(t, func(t *testing.T) {
 		ctx := t.Context()
 		s := newShop(t, newCluster(t, 1))
@@ -199,6 +201,7 @@ func TestExport_Rights(t *testing.T) {
 // TestExport_Failover kills the leader after the first page of an export that
 // uses the credentials of the nodes, and again during the import.
 func TestExport_Failover(t *testing.T) {
+	heavy.OrRace(t)
 	state.SetTestExportCost(5)
 	defer state.SetTestExportCost(0)
 
@@ -345,6 +348,7 @@ func TestImport_Repeated(t *testing.T) {
 // TestImport_ErasedRequester: an answer to a user who was erased at the target
 // neither arrives later, nor counts as arrived when that user returns.
 func TestImport_ErasedRequester(t *testing.T) {
+	heavy.OrRace(t)
 	synctest.Test(t, func(t *testing.T) {
 		ctx := t.Context()
 		s := newShop(t, newCluster(t, 1))

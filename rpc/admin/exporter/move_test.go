@@ -44,6 +44,7 @@ var (
 // after giving up once, and sometimes back. Each message must then be in exactly
 // one cluster, or in a room that the export has named.
 func TestMove_Random(t *testing.T) {
+	heavy.OrRace(t)
 	randomized.Run(t, randomized.Seeds{Count: heavy.Choose(4, 24)}, func(t *testing.T, seed uint64) {
 		synctest.Test(t, func(t *testing.T) {
 			a, b := newCluster(t, 1), newCluster(t, 1)

@@ -43,6 +43,7 @@ import (
 // begins before the cleanup of the last erasures and expiries, and its pages are
 // so small that they end at each kind of place.
 func TestRoundTrip(t *testing.T) {
+	heavy.OrRace(t)
 	randomized.Run(t, randomized.Seeds{Count: heavy.Choose(4, 40)}, func(t *testing.T, seed uint64) {
 		state.SetTestExportCost(1 + int(seed*seed%50))
 		defer state.SetTestExportCost(0)
