@@ -21,6 +21,7 @@ import (
 	"go.uber.org/zap/zaptest/observer"
 	"google.golang.org/grpc"
 
+	"example.com/chat/internal/dev/randomized"
 	"example.com/chat/internal/dev/simnet"
 	"example.com/chat/internal/peer/tunnel"
 )
@@ -161,14 +162,42 @@ func TestRaft_FormerServer(t *testing.T) {
 			}
 		}
 
-		callB()
-		time.Sleep(tunnel.IdleTimeout + time.Second)
-		assert.Equal(t, 2, p.openTunnels.Load()) // for heartbeats, and for entries
+		for range 2 {
+			callB()
+			time.Sleep(tunnel.IdleTimeout - time.Second)
+			assert.Equal(t, 2, p.openTunnels.Load()) // for heartbeats, and for entries
+		}
 
-		assert.Error(t, p.a.AppendEntries("c", "c", newHeartbeat(), new(raft.AppendEntriesResponse)))
 		time.Sleep(time.Minute)
 		assert.Equal(t, 0, p.openTunnels.Load())
 		callB()
+	})
+}
+
+// The idle timeout fails no call, neither one that begins at the same instant
+// nor one that outlasts it.
+func TestRaft_CallAtIdleTimeout(t *testing.T) {
+	rng := randomized.Rand(t)
+	synctest.Test(t, func(t *testing.T) {
+		durations := []time.Duration{0, tunnel.IdleTimeout - 1, tunnel.IdleTimeout, tunnel.IdleTimeout + 1}
+		sleep := func() { time.Sleep(durations[rng.IntN(len(durations))]) }
+
+		p := newRaftPair(t, nil)
+		p.handle = func(rpc raft.RPC) {
+			sleep()
+			rpc.Respond(&raft.AppendEntriesResponse{Success: true}, nil)
+		}
+
+		req := newHeartbeat()
+		req.Entries = []*raft.Log{{Index: 1, Term: 3}}
+		for range 30 {
+			_, err := appendEntries(p.a, req)
+			assert.NoError(t, err)
+			sleep()
+		}
+
+		time.Sleep(tunnel.IdleTimeout + time.Minute)
+		assert.Equal(t, 0, p.openTunnels.Load())
 	})
 }
 

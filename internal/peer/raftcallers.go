@@ -17,11 +17,13 @@ import (
 // target has transports of its own.
 type raftCaller struct {
 	control, bulk *raft.NetworkTransport
-	lastUse       time.Time
+	idleTimer     *time.Timer
 }
 
-// close lets the running calls finish.
+// close fails no call. A running or later call has a connection of its own, and
+// closes it instead of returning it to the pool.
 func (c *raftCaller) close() {
+	c.idleTimer.Stop()
 	for _, t := range []*raft.NetworkTransport{c.control, c.bulk} {
 		_ = t.Close() // never fails
 		t.CloseStreams()
@@ -32,35 +34,39 @@ func (c *raftCaller) close() {
 type raftCallers struct {
 	create func() *raftCaller
 
-	mu       sync.Mutex // guards the fields below, and lastUse
+	mu       sync.Mutex // guards the fields below
 	byTarget map[raft.ServerAddress]*raftCaller
 	isClosed bool
 }
 
-// get returns the caller of a target. A new target closes the idle callers, so
-// their number does not grow while servers come and go.
+// get returns the caller of a target. raft does not tell a transport that a
+// server has left, so a caller is closed after [tunnel.IdleTimeout] without use.
 func (all *raftCallers) get(target raft.ServerAddress) *raftCaller {
 	all.mu.Lock()
 	defer all.mu.Unlock()
 
-	c := all.byTarget[target]
-	if c == nil {
-		for old, idle := range all.byTarget {
-			if time.Since(idle.lastUse) > tunnel.IdleTimeout {
-				idle.close()
-				delete(all.byTarget, old)
-			}
+	if c := all.byTarget[target]; c != nil {
+		if c.idleTimer.Stop() { // otherwise c is closed, or about to be
+			c.idleTimer.Reset(tunnel.IdleTimeout)
 		}
-
-		c = all.create()
-		all.byTarget[target] = c
-		if all.isClosed { // raft's goroutines can still run
-			c.close()
-		}
+		return c
 	}
 
-	c.lastUse = time.Now()
+	c := all.create()
+	c.idleTimer = time.AfterFunc(tunnel.IdleTimeout, func() { all.remove(target) })
+	all.byTarget[target] = c
+	if all.isClosed { // raft's goroutines can still run
+		c.close()
+	}
 	return c
+}
+
+// remove runs at most once for each caller.
+func (all *raftCallers) remove(target raft.ServerAddress) {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	all.byTarget[target].close()
+	delete(all.byTarget, target)
 }
 
 func (all *raftCallers) close() {
