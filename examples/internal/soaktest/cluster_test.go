@@ -153,15 +153,19 @@ func (s *soak) untilStatus(
 // until retries a call until it succeeds, and ends the test if it never does.
 func (s *soak) until(condition string, call func(context.Context) error) {
 	s.Helper()
+	if err := s.retry(call); err != nil {
+		s.Fatalf("it is still not true that %s: %v", condition, err)
+	}
+}
+
+// retry returns the last error of a call that fails for ten minutes.
+func (s *soak) retry(call func(context.Context) error) error {
 	for start := time.Now(); ; time.Sleep(500 * time.Millisecond) {
 		ctx, cancel := context.WithTimeout(s.Context(), time.Minute)
 		err := call(ctx)
 		cancel()
-		if err == nil {
-			return
-		}
-		if time.Since(start) > 10*time.Minute {
-			s.Fatalf("it is still not true that %s: %v", condition, err)
+		if err == nil || time.Since(start) > 10*time.Minute {
+			return err
 		}
 	}
 }

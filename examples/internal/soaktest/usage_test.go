@@ -123,13 +123,12 @@ func (s *soak) usageAsLeader(ctx context.Context) (usage, error) {
 func (s *soak) checkRest(before usage) {
 	const furtherDescriptors = 14 // the node opens some connections on demand
 
-	s.until("the first node is at rest", func(ctx context.Context) error {
-		after, err := s.usageAsLeader(ctx)
+	var after usage
+	err := s.retry(func(ctx context.Context) (err error) {
+		after, err = s.usageAsLeader(ctx)
 		if err != nil {
 			return err
 		}
-		s.Logf("at rest, the first node had %.0f goroutines and %.0f descriptors, and now has %.0f and %.0f",
-			before.Goroutines, before.Descriptors, after.Goroutines, after.Descriptors)
 
 		var leaks []error
 		for stack, count := range after.Stacks {
@@ -142,6 +141,12 @@ func (s *soak) checkRest(before usage) {
 		}
 		return errors.Join(leaks...)
 	})
+
+	s.Logf("at rest, the first node had %.0f goroutines and %.0f descriptors, and now has %.0f and %.0f",
+		before.Goroutines, before.Descriptors, after.Goroutines, after.Descriptors)
+	if err != nil { // the remaining checks are still worth their result
+		s.Errorf("the first node does not come to rest: %v", err)
+	}
 }
 
 // furtherGoroutines returns how many goroutines with one stack a node may gain.
