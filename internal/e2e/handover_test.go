@@ -441,13 +441,16 @@ func forLinksToSuccessors(change func(a, b string)) {
 
 // drainTogether drains and closes nodes, and returns the errors of Drain. Each Drain
 // must end before ctx.
-func drainTogether(ctx context.Context, nodes []*chat.Node) []error {
+func drainTogether(ctx context.Context, t *testing.T, nodes []*chat.Node) []error {
+	t.Helper()
 	errs := make([]error, len(nodes))
 	var stops sync.WaitGroup
 	for i, n := range nodes {
 		stops.Go(func() {
 			errs[i] = n.Drain(ctx)
-			must.Do(ctx.Err())
+			if ctx.Err() != nil {
+				t.Errorf("Drain has missed its deadline, and returned %v", errs[i])
+			}
 			must.Do(n.Close())
 		})
 	}
@@ -465,7 +468,7 @@ func TestHandover_SlowCopy(t *testing.T) {
 		time.AfterFunc(13*time.Second, f.net.HealAll)
 
 		start := time.Now()
-		assert.NoError(t, errors.Join(drainTogether(within(t, 5*time.Minute), old)...))
+		assert.NoError(t, errors.Join(drainTogether(within(t, 5*time.Minute), t, old)...))
 		assert.True(t, time.Since(start) > 20*time.Second, "the copy took only %v", time.Since(start))
 
 		expectOneCluster(t, 10*time.Second, successors)
@@ -512,7 +515,7 @@ func TestHandover_CloseAfterFailure(t *testing.T) {
 		old, _ := startSlowCopies(t, f)
 		grace := within(t, 15*time.Second)
 
-		drainTogether(grace, old)
+		drainTogether(grace, t, old)
 		assert.NoError(t, grace.Err())
 	})
 }
@@ -532,7 +535,7 @@ func TestHandover_DeadlineEndsCopy(t *testing.T) {
 		time.Sleep(2 * time.Second)
 
 		grace := within(t, 40*time.Second)
-		for _, err := range drainTogether(grace, old) {
+		for _, err := range drainTogether(grace, t, old) {
 			assert.IsError(t, err, chat.ErrHandoverFailed)
 		}
 		assert.NoError(t, grace.Err())
@@ -558,7 +561,7 @@ func TestHandover_UnfinishedCopy(t *testing.T) {
 	runFleet(t, func(t *testing.T, f *fleet) {
 		old, successors := startSlowCopies(t, f)
 
-		for _, err := range drainTogether(within(t, 5*time.Second), old) {
+		for _, err := range drainTogether(within(t, 5*time.Second), t, old) {
 			assert.IsError(t, err, chat.ErrHandoverFailed)
 			assert.Contains(t, err.Error(), "keep /data, which may have the only copy")
 		}
@@ -602,7 +605,7 @@ func TestHandover_SuccessorsStopInCopy(t *testing.T) {
 		}
 
 		old := []*chat.Node{c.Nodes[0].Node, c.Nodes[1].Node, c.Nodes[2].Node}
-		for _, err := range drainTogether(within(t, 8*time.Second), old) {
+		for _, err := range drainTogether(within(t, 8*time.Second), t, old) {
 			assert.IsError(t, err, chat.ErrHandoverFailed)
 		}
 	})
@@ -618,7 +621,7 @@ func TestHandover_SilentForNewLeader(t *testing.T) {
 		follower := slices.IndexFunc(old, func(n *chat.Node) bool { return n.Status().Role != cluster.Leader })
 		must.Do(old[0].Admin().TransferLeadership(t.Context(), old[follower].Status().NodeID))
 
-		for _, err := range drainTogether(within(t, 8*time.Second), old) {
+		for _, err := range drainTogether(within(t, 8*time.Second), t, old) {
 			assert.IsError(t, err, chat.ErrHandoverFailed)
 		}
 	})

@@ -129,6 +129,7 @@ func TestDeliver_AppleNewLeader(t *testing.T) {
 
 		must.Get(s.ada.UpdateRoom(s.ctx, s.room, client.RoomUpdate{Rules: &client.Rules{Retention: time.Minute}}))
 		time.Sleep(3 * time.Minute)
+		assert.Equal(t, 0, len(must.Get(s.ada.Messages(s.ctx, s.room, 1))))
 		s.expectPushes("")
 	})
 }
