@@ -45,7 +45,8 @@ var (
 // one cluster, or in a room that the export has named.
 func TestMove_Random(t *testing.T) {
 	heavy.OrRace(t)
-	randomized.Run(t, randomized.Seeds{Count: heavy.Choose(4, 24)}, func(t *testing.T, seed uint64) {
+	seeds := randomized.Seeds{Count: heavy.Choose(4, 24), Regressions: []uint64{270103000000}}
+	randomized.Run(t, seeds, func(t *testing.T, seed uint64) {
 		synctest.Test(t, func(t *testing.T) {
 			a, b := newCluster(t, 1), newCluster(t, 1)
 			w := newWorld(t, a, seed)
@@ -380,6 +381,9 @@ func TestDeleteTenant_PublicRooms(t *testing.T) {
 		must.Get(gus.JoinRoom(ctx, "joined"))
 		must.Get(ann.CreateRoom(ctx, "visited"))
 		writeAndLeave(gus, must.Get(gus.JoinRoom(ctx, "visited")))
+		relayed := must.Get(ann.CreateRoom(ctx, "relayed"))
+		must.Do(host.EnsureUser(ctx, admin.User{ID: "globex-gil"})) // has neither a login nor a room
+		must.Get(host.PostAs(ctx, "globex-gil", client.ToRoom(relayed.ID), client.Draft{Text: "hello"}))
 		must.Get(gus.CreateRoom(ctx, "foreign"))
 		must.Get(host.EnsureRoom(ctx, admin.Room{Key: "globex:order", Members: []string{"ann"}}))
 
@@ -390,7 +394,7 @@ func TestDeleteTenant_PublicRooms(t *testing.T) {
 			for _, room := range must.Get(host.ListRooms(ctx, &adminpb.ListRoomsRequest{})).Rooms {
 				remaining = append(remaining, cmp.Or(room.Key, room.Name))
 			}
-			assert.Equal(t, []string{"joined", "visited", "foreign", "globex:order"}, remaining)
+			assert.Equal(t, []string{"joined", "visited", "relayed", "foreign", "globex:order"}, remaining)
 		}
 	})
 }

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"example.com/chat/rpc/admin/internal/migration"
 	"example.com/chat/rpc/adminpb"
@@ -21,8 +22,8 @@ import (
 // part is the state of the export of a part.
 type part struct {
 	*exporter
-	isListed map[string]bool // the users of Options.Users, by their canonical names
-	isActive map[string]bool // has the results of isActivePerson
+	isListed map[string]bool    // the users of Options.Users, by their canonical names
+	persons  map[string]*person // has the results of findPerson
 
 	isExported  map[string]bool // the personal rooms, by ID
 	otherRooms  []string        // the IDs of the rooms that are neither personal nor have the prefix
@@ -46,7 +47,7 @@ func (e *exporter) exportListedUsers(ctx context.Context) error {
 	p := &part{
 		exporter:    e,
 		isListed:    maps.Clone(e.users),
-		isActive:    map[string]bool{},
+		persons:     map[string]*person{},
 		isExported:  map[string]bool{},
 		hasMember:   map[string]bool{},
 		hasOtherKey: map[string]bool{},
@@ -130,77 +131,111 @@ func (p *part) exportOtherRooms(ctx context.Context) error {
 // if a listed user is a member or has written there.
 func (p *part) examineRoom(ctx context.Context, id string) (isOwn bool, outsiders []string, err error) {
 	isOwn = p.hasMember[id]
-	hasRole := map[string]bool{} // for each user who occurs in the room, and is not checked yet
+	unchecked := occurrences{}
 
 	for records, err := range p.readRooms(ctx, []string{id}) {
 		if err != nil {
 			return false, nil, err
 		}
 
-		for _, user := range findUsers(records) {
-			hasRole[user] = hasRole[user] || hasRoleIn(records, user)
+		for _, record := range records {
+			unchecked.add(record)
 		}
 		isOwn = isOwn || slices.ContainsFunc(records, p.isByListedUser)
 		if !isOwn {
 			continue
 		}
 
-		if outsiders, err = p.findOutsiders(ctx, hasRole); err != nil || len(outsiders) > 0 {
+		if outsiders, err = p.findOutsiders(ctx, unchecked); err != nil || len(outsiders) > 0 {
 			return true, outsiders, err
 		}
-		clear(hasRole)
+		clear(unchecked)
 	}
 	return isOwn, nil, p.endPage()
 }
 
-func hasRoleIn(records []*adminpb.ExportedRecord, user string) bool {
-	return slices.ContainsFunc(records, func(r *adminpb.ExportedRecord) bool { return r.GetMembership().GetUser() == user })
+// occurrences says for each user how the records of a room name that user.
+type occurrences map[string]occurrence
+
+type occurrence struct {
+	hasRole     bool
+	lastMessage time.Time // zero if no message names the user
+}
+
+func (all occurrences) add(r *adminpb.ExportedRecord) {
+	for _, user := range findUsers([]*adminpb.ExportedRecord{r}) {
+		o := all[user]
+		o.hasRole = o.hasRole || r.GetMembership().GetUser() == user
+		if m := r.GetMessage(); m != nil && m.CreateTime.AsTime().After(o.lastMessage) {
+			o.lastMessage = m.CreateTime.AsTime()
+		}
+		all[user] = o
+	}
 }
 
 func (p *part) isByListedUser(r *adminpb.ExportedRecord) bool {
 	return slices.ContainsFunc(findAuthors(r.GetMessage()), func(user string) bool { return p.isListed[user] })
 }
 
-// findOutsiders returns those users of a room who may belong to another tenant:
-// the unlisted users who have a role there, or who are active elsewhere.
-func (p *part) findOutsiders(ctx context.Context, hasRole map[string]bool) (outsiders []string, err error) {
-	for user, hasRole := range hasRole {
+// findOutsiders returns those users of a room who may belong to another tenant.
+func (p *part) findOutsiders(ctx context.Context, all occurrences) (outsiders []string, err error) {
+	for user, o := range all {
 		if p.isListed[user] {
 			continue
 		}
 
-		isActive, isKnown := p.isActive[user]
-		if !isKnown && !hasRole {
-			if isActive, err = p.isActivePerson(ctx, user); err != nil {
+		person, isKnown := p.persons[user]
+		if !isKnown && !o.hasRole {
+			if person, err = p.findPerson(ctx, user); err != nil {
 				return nil, err
 			}
-			p.isActive[user] = isActive
+			p.persons[user] = person
 		}
-		if hasRole || isActive {
+
+		// No list of a tenant's users has bots, deleted accounts or mere names.
+		if o.hasRole || (person != nil && !person.isMereName(o)) {
 			outsiders = append(outsiders, user)
 		}
 	}
 	return outsiders, nil
 }
 
-// isActivePerson reports whether a user has logged in or is a member of any room.
-// It is false for a bot, for a deleted account, and for a name that only imported
-// messages have. No list of a tenant's users has these.
-func (p *part) isActivePerson(ctx context.Context, user string) (bool, error) {
+// person is an account that is neither a bot nor deleted.
+type person struct {
+	createTime time.Time
+	isActive   bool // has logged in, or is a member of any room
+}
+
+// isMereName reports whether an account seems to exist only because imported
+// messages name it. Such an account is newer than these messages. The lack of a
+// login is not enough, because the application can act for a user without one.
+func (p *person) isMereName(o occurrence) bool {
+	return !p.isActive && p.createTime.After(o.lastMessage)
+}
+
+// findPerson returns nil for a bot and for a deleted account.
+func (p *part) findPerson(ctx context.Context, user string) (*person, error) {
 	page, err := migration.Retry(ctx, func() (*adminpb.ExportUsersResponse, error) {
 		return p.cluster.ExportUsers(ctx, &adminpb.ExportUsersRequest{Names: []string{user}})
 	})
 	if err != nil {
-		return false, err
+		return nil, err
 	}
 
-	switch u := page.Users[0]; {
-	case u.Deleted, u.Kind == chatpb.AccountKind_ACCOUNT_KIND_BOT:
-		return false, nil
-	case u.LoginTime != nil:
-		return true, nil
+	u := page.Users[0]
+	if u.Deleted || u.Kind == chatpb.AccountKind_ACCOUNT_KIND_BOT {
+		return nil, nil
 	}
 
+	found := &person{createTime: u.CreateTime.AsTime(), isActive: u.LoginTime != nil}
+	if !found.isActive {
+		found.isActive, err = p.hasRooms(ctx, user)
+	}
+	return found, err
+}
+
+// hasRooms reports whether a user is a member of any room.
+func (p *part) hasRooms(ctx context.Context, user string) (bool, error) {
 	for rooms, err := range p.listRooms(ctx, user) {
 		if err != nil || slices.ContainsFunc(rooms, isMember) {
 			return true, err
