@@ -61,13 +61,19 @@ func (s *simulation) disturbBucket() {
 // compareRestore lets the nodes compare their states. The restore repeats that
 // consistency check, so it has the same state if it confirms the same entry.
 func (s *simulation) compareRestore() {
+	// The load continues, because only a change causes a comparison. The last
+	// entry may be none, such as the retry of a message.
+	applied := s.Leader().Status().Applied
+	s.Until("the nodes have compared the changes of the schedule", func() bool {
+		return s.Leader().Status().Verified > applied
+	})
+
 	s.load.pause()
 	defer s.load.resume()
-	applied := s.Leader().Status().Applied
 	var want cluster.Status
-	s.Until("the backup has a comparison of the last change", func() bool {
+	s.Until("the backup has all entries", func() bool {
 		want = s.Leader().Status()
-		return want.Verified+1 >= applied && want.Backup.Window > 0 && want.Backup.Age == 0
+		return want.Backup.Window > 0 && want.Backup.Age == 0
 	})
 
 	got, err := offline.RestoreAt(context.Background(), time.Time{}, offline.RestoreOptions{
