@@ -53,13 +53,22 @@ type store struct {
 // unless readOnly is set. onFault is called when the database cannot continue.
 func openStore(fs diskfs.FS, dir string, readOnly bool, log *zap.Logger, onFault func(error)) (*store, error) {
 	opts := storeOptions()
-	opts.ReadOnly = readOnly
+	if readOnly {
+		opts.ReadOnly = true
+		opts.CacheSize = scanCacheBytes
+	}
+
 	db, err := diskfs.OpenPebble(diskfs.FS{FS: optionalWAL{fs.FS}}, dir, opts, log, onFault)
 	if err != nil {
 		return nil, fmt.Errorf("open the state in %s: %w", dir, err)
 	}
 	return &store{fs: fs, dir: dir, db: db, refs: 1, retired: make(chan struct{}), closed: make(chan struct{})}, nil
 }
+
+// scanCacheBytes is the size of the block cache of a read-only store. A backup
+// or a check reads each block once, so a larger cache would only add to the
+// memory of the store that is in use.
+const scanCacheBytes = 1 << 20
 
 // blockCacheBytes returns the size of the cache for the blocks of tables, in a
 // process that may use the given bytes of memory. Most of that memory belongs

@@ -14,6 +14,7 @@ import (
 	"example.com/chat/internal/base/memdisk"
 	"example.com/chat/internal/base/sysinfo"
 	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/internal/dev/must"
 )
 
 // Stores with the same writes do not all flush and compact at the same time.
@@ -98,4 +99,34 @@ func TestStore_CacheFollowsMemory(t *testing.T) {
 	if got := o.CacheSize - 2*int64(o.MemTableSize); got != 32<<20 {
 		t.Errorf("with a GOMEMLIMIT of 512 MiB: got %d MiB, want 32", got>>20)
 	}
+}
+
+// A backup reads a second store beside the one in use. Its memory must not grow
+// with the state.
+func TestStore_ScanKeepsFewBlocks(t *testing.T) {
+	fs := diskfs.FS{FS: memdisk.New().Files()}
+	open := func(readOnly bool) *store {
+		return must.Get(openStore(fs, "state", readOnly, zap.NewNop(), func(err error) { t.Error(err) }))
+	}
+
+	const records = 8 << 10 // of 1 KiB
+	s := open(false)
+	for i := range records {
+		must.Do(s.db.Set(fmt.Append(nil, i), make([]byte, 1<<10), pebble.NoSync))
+	}
+	must.Do(s.db.Flush())
+	s.release()
+
+	s = open(true)
+	defer s.release()
+	it := must.Get(s.db.NewIter(nil))
+	read := 0
+	for it.First(); it.Valid(); it.Next() {
+		read++
+	}
+	assert.NoError(t, it.Close())
+
+	assert.Equal(t, records, read)
+	cached := s.db.Metrics().BlockCache.Size
+	assert.True(t, cached < 2<<20, "the cache has %d bytes", cached)
 }
