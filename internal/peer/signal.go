@@ -39,6 +39,11 @@ func (c *Calls) SendSignals(
 		return err
 	}
 
+	// Context turns off the retries of gRPC; the caller has its own. During a
+	// retry, RecvMsg holds a mutex that Send needs, and waits for a connection.
+	// In testing/synctest, that stops the clock forever.
+	_ = stream.Context()
+
 	var receiver sync.WaitGroup
 	receiver.Go(func() { // detects a failure also while there is nothing to send
 		err = stream.RecvMsg(&peerpb.SendSignalsResponse{})

@@ -3,6 +3,7 @@ package peer
 import (
 	"context"
 	"errors"
+	"io"
 	"iter"
 	"reflect"
 	"sync/atomic"
@@ -11,9 +12,11 @@ import (
 	"time"
 
 	"github.com/alecthomas/assert/v2"
+	"golang.org/x/net/http2"
 
 	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/internal/peer/nodeinfo"
+	"example.com/chat/internal/peer/tunnel"
 )
 
 // Frames arrive unchanged, but only while their sender is a server of the
@@ -59,5 +62,29 @@ func TestSendSignals_OnlyServers(t *testing.T) {
 				t.Errorf("removed %s the stream: got %v and %d frames, want a rejection and 3", when, err, received.Load())
 			}
 		}
+	})
+}
+
+// gRPC must not retry a stream that a stopping server has rejected, because that
+// can hang a test in fake time.
+func TestSendSignals_NoRetry(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, a, b := newCallPair(t, fakeReplica{}, fakeMembership{})
+		var tunnels atomic.Int32
+		b.tunnels.Handle(tunnel.Call, func(c *tunnel.Conn) {
+			tunnels.Add(1)
+			framer := http2.NewFramer(c, nil)
+			_ = framer.WriteSettings() // the client reports each failure
+			time.Sleep(time.Second)    // until the stream is open
+			_ = framer.WriteGoAway(0, http2.ErrCodeNo, nil)
+			_, _ = io.Copy(io.Discard, c)
+			_ = c.Close()
+		})
+
+		err := a.SendSignals(t.Context(), "b", "b", func(ctx context.Context) iter.Seq[nodeinfo.SignalFrame] {
+			return func(func(nodeinfo.SignalFrame) bool) { <-ctx.Done() }
+		})
+		assert.Error(t, err)
+		assert.Equal(t, 1, tunnels.Load())
 	})
 }
