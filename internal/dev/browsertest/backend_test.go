@@ -1,6 +1,7 @@
 package browsertest
 
 import (
+	"context"
 	"crypto/rand"
 	"encoding/base64"
 	"encoding/json"
@@ -13,6 +14,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -25,15 +27,19 @@ import (
 // startServer runs a program for Node.js until stop is called or the test ends.
 func startServer(t *testing.T, dir, addr string, env []string, args ...string) (stop func()) {
 	t.Helper()
-	cmd := exec.CommandContext(t.Context(), "node", args...)
+	ctx, cancel := context.WithCancel(t.Context())
+	cmd := exec.CommandContext(ctx, "node", args...)
 	cmd.Dir = dir
 	cmd.Env = append(os.Environ(), env...)
 	cmd.Stderr = t.Output()
+	// A child such as esbuild can outlive the program, and Wait would wait for it.
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
 	assert.NoError(t, cmd.Start())
 
 	stop = func() {
-		_ = cmd.Process.Kill() // it may have ended
-		_ = cmd.Wait()
+		cancel()
+		_ = cmd.Wait() // reports the kill
 	}
 	t.Cleanup(stop)
 
