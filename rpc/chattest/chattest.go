@@ -394,8 +394,8 @@ func (c *Cluster) cleanUp() {
 }
 
 // inBubble reports whether a time is that of a testing/synctest bubble, whose
-// clock starts at the beginning of the year 2000.
-func inBubble(now time.Time) bool { return now.Year() == 2000 }
+// clock starts at midnight UTC on January 1, 2000.
+func inBubble(now time.Time) bool { return now.UTC().Year() == 2000 }
 
 // goroutineLabel is the pprof label by which checkGoroutines finds the
 // goroutines of the cluster. A new goroutine inherits the label from the
