@@ -38,7 +38,7 @@ const waitTimeout = 3 * time.Minute
 
 // asProgram is an environment variable that makes the test binary run the
 // program instead of the tests.
-const asProgram = "CHAT_TEST_AS_PROGRAM"
+const asProgram = "STANDALONE_TEST_AS_PROGRAM"
 
 func TestMain(m *testing.M) {
 	// The workers of go test -fuzz inherit the variable, too.
@@ -281,8 +281,8 @@ func parseFlags(t *testing.T, args []string) (f flags, err error) {
 
 // TestNodeOptions checks the conversion of flags to node options.
 func TestNodeOptions(t *testing.T) {
-	file := filepath.Join(t.TempDir(), "config.json")
-	assert.NoError(t, os.WriteFile(file, []byte(`{"servers":{"a":"10.0.0.1:8001","b":"10.0.0.2:8002"}}`), 0o600))
+	t.Chdir(t.TempDir())
+	assert.NoError(t, os.WriteFile("config.json", []byte(`{"servers":{"a":"10.0.0.1:8001","b":"10.0.0.2:8002"}}`), 0o600))
 
 	for name, tt := range map[string]struct {
 		args      string
@@ -293,10 +293,10 @@ func TestNodeOptions(t *testing.T) {
 		"first":         {"--id a --port 8001", "localhost:8001", 1, ""},
 		"join":          {"--id b --port 8002 --join localhost:8001", "localhost:8002", 0, "localhost:8001"},
 		"form or join":  {"--id b --port 1 --host b.chat --join a.chat:1,b.chat:1 --expect 2", "b.chat:1", 2, "a.chat:1 b.chat:1"},
-		"file":          {"--id b --config-file " + file, "10.0.0.2:8002", 2, "10.0.0.1:8001 10.0.0.2:8002"},
-		"file and join": {"--id b --config-file " + file + " --join x:1", "10.0.0.2:8002", 0, "10.0.0.1:8001 10.0.0.2:8002 x:1"},
-		"restore, join": {"--id b --config-file " + file + " --join x:1 --restore --bucket b", "10.0.0.2:8002", 2, "10.0.0.1:8001 10.0.0.2:8002 x:1"},
-		"join the file": {"--id c --port 1 --config-file " + file + " --join x:1", "localhost:1", 0, "10.0.0.1:8001 10.0.0.2:8002 x:1"},
+		"file":          {"--id b --config-file config.json", "10.0.0.2:8002", 2, "10.0.0.1:8001 10.0.0.2:8002"},
+		"file and join": {"--id b --config-file config.json --join x:1", "10.0.0.2:8002", 0, "10.0.0.1:8001 10.0.0.2:8002 x:1"},
+		"restore, join": {"--id b --config-file config.json --join x:1 --restore --bucket b", "10.0.0.2:8002", 2, "10.0.0.1:8001 10.0.0.2:8002 x:1"},
+		"join the file": {"--id c --port 1 --config-file config.json --join x:1", "localhost:1", 0, "10.0.0.1:8001 10.0.0.2:8002 x:1"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f, err := parseFlags(t, strings.Fields(tt.args))

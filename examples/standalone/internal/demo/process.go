@@ -8,6 +8,8 @@ import (
 	"net"
 	"os"
 	"os/exec"
+	"slices"
+	"strings"
 	"time"
 
 	"example.com/chat/rpc/client"
@@ -57,6 +59,8 @@ func (n *nodeProcess) start() error {
 		host, port, _ := net.SplitHostPort(n.addr) // newProcess has joined them
 		cmd.Args = append(cmd.Args, "--host", host, "--port", port, "--join", n.seeds)
 	}
+
+	cmd.Env = slices.DeleteFunc(os.Environ(), isNodeSetting)
 
 	// Ctrl-C must reach only this program, which needs the nodes for its last
 	// check.
@@ -179,4 +183,12 @@ func (n *nodeProcess) lastLogLine() string {
 	}
 	lines := bytes.Split(bytes.TrimSpace(text), []byte("\n"))
 	return string(lines[len(lines)-1])
+}
+
+// isNodeSetting reports whether a variable, given as NAME=VALUE, configures a
+// node. The shell may have such settings for a real cluster, and they would
+// break the demo: CHAT_JWT_SECRET, for example, closes the registration. The
+// cluster secret stays, because the tools in that shell use it, too.
+func isNodeSetting(variable string) bool {
+	return strings.HasPrefix(variable, "CHAT_") && !strings.HasPrefix(variable, "CHAT_CLUSTER_SECRET=")
 }
