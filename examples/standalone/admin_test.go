@@ -8,11 +8,13 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"strconv"
 	"strings"
 	"testing"
 
 	"example.com/chat/examples/internal/config"
 	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/internal/dev/testenv"
 	"example.com/chat/internal/dev/testport"
 	"example.com/chat/rpc/adminpb"
 	"example.com/chat/rpc/client"
@@ -31,7 +33,7 @@ type adminTest struct {
 func (t *adminTest) want(line, pattern string) string {
 	t.Helper()
 	var out strings.Builder
-	args := append(strings.Fields("admin "+line), "--servers", t.addr, "--secret-file", filepath.Join(t.dir, config.SecretName))
+	args := append(testenv.Split("admin "+line), "--servers", t.addr, "--secret-file", filepath.Join(t.dir, config.SecretName))
 	if args[1] == "import" || args[1] == "export" { // tools of their own
 		args = args[1:]
 	}
@@ -201,7 +203,7 @@ func (t *adminTest) checkRooms(alice, bot *client.Client) {
 	t.must(nil, bot.Delete(t.Context(), room.ID, receipt.Seq))
 	report = t.want("list-reports",
 		`\[file a.txt, 781 KiB\] \[attachment https://a.example/, Bank, Log in\]\n  admin download-report (\d+) saves`)
-	path := t.want("download-report "+report+" "+dir, `^saved (.*a.txt)\n$`)
+	path := t.want("download-report "+report+" "+strconv.Quote(dir), `^saved (.*a.txt)\n$`)
 	if saved, err := os.ReadFile(path); string(saved) != content {
 		t.Errorf("the saved file has %d bytes, %v", len(saved), err)
 	}
@@ -244,10 +246,11 @@ func (t *adminTest) checkImport() {
 	file := filepath.Join(t.dir, "old.jsonl")
 	t.must(nil, os.WriteFile(file, []byte(`{"room_key":"old","sender":"ada","time":"2016-03-01T10:00:00Z","text":"first"}
 {"room_key":"old","sender":"ada","time":"2016-03-01T09:00:00Z","text":"too early"}`), 0o600))
-	t.want("import "+file, "error: time is before .*\n  line 2\ndry run: 1 messages to import.*\nerror: nothing was imported.*--skip-errors")
-	t.want("import "+file+" --skip-errors --dry-run --json", `"lines":\["line 2"\].*"dry_run":true`)
+	command := "import " + strconv.Quote(file)
+	t.want(command, "error: time is before .*\n  line 2\ndry run: 1 messages to import.*\nerror: nothing was imported.*--skip-errors")
+	t.want(command+" --skip-errors --dry-run --json", `"lines":\["line 2"\].*"dry_run":true`)
 	t.want("read-messages key=old", "error: .*no such room")
-	t.want("import "+file+" --skip-errors", "1 messages imported, 0 already there.* 1 with errors; .*\n$")
-	t.want("import "+file+" --skip-errors", "0 messages imported, 1 already there")
+	t.want(command+" --skip-errors", "1 messages imported, 0 already there.* 1 with errors; .*\n$")
+	t.want(command+" --skip-errors", "0 messages imported, 1 already there")
 	t.want("read-messages key=old", "ada .*first\n$")
 }

@@ -24,8 +24,8 @@ const backendSecret = "AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA" // also valid i
 
 // TestBackendFlags: a node with a wrong setting does not start, and names it.
 func TestBackendFlags(t *testing.T) {
-	file := filepath.Join(t.TempDir(), "secret")
-	assert.NoError(t, os.WriteFile(file, []byte(backendSecret+"\r\nBBBB"+backendSecret+"\n"), 0o600))
+	t.Chdir(t.TempDir())
+	assert.NoError(t, os.WriteFile("secret", []byte(backendSecret+"\r\nBBBB"+backendSecret+"\n"), 0o600))
 	apply := func(t *testing.T, args string) (chat.Options, error) {
 		o := chat.Options{Logger: zap.NewNop(), Sinks: map[string]chat.Sink{}, PublicDirectory: true}
 		f := must.Get(parseFlags(t, strings.Fields("--id a --port 1 "+args)))
@@ -55,16 +55,16 @@ func TestBackendFlags(t *testing.T) {
 		})
 	}
 
-	o, err := apply(t, strings.ReplaceAll("--host-key-file @ --jwt-secret-file @ --webhook-secret-file @ "+
-		"--webhook https://shop.example --delayed-webhook https://shop.example", "@", file))
+	o, err := apply(t, "--host-key-file secret --jwt-secret-file secret --webhook-secret-file secret "+
+		"--webhook https://shop.example --delayed-webhook https://shop.example")
 	assert.NoError(t, err)
 	assert.Equal(t, []string{backendSecret, "BBBB" + backendSecret}, o.HostKeys)
 	assert.True(t, o.Authenticator != nil && !o.UsersStartConversations && !o.PublicDirectory)
 	assert.Equal(t, []time.Duration{0, 5 * time.Minute}, []time.Duration{o.Sinks["webhook"].Delay, o.Sinks["delayed-webhook"].Delay})
 
-	o = must.Get(apply(t, "--users-start-conversations --jwt-secret-file "+file))
+	o = must.Get(apply(t, "--users-start-conversations --jwt-secret-file secret"))
 	assert.True(t, o.UsersStartConversations && !o.PublicDirectory)
-	o = must.Get(apply(t, "--public-directory --jwt-secret-file "+file))
+	o = must.Get(apply(t, "--public-directory --jwt-secret-file secret"))
 	assert.True(t, o.PublicDirectory)
 }
 

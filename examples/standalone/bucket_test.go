@@ -4,11 +4,14 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/alecthomas/assert/v2"
+
+	"example.com/chat/internal/dev/testenv"
 )
 
 // TestSetBucket checks which bucket a node gets. No node may create a directory
@@ -27,13 +30,13 @@ func TestSetBucket(t *testing.T) {
 		{fresh, "--join b:1", "<nil> 0s"},
 		{fresh, "--join a:1,b:1,c:1 --expect 3", "<nil> 0s"},
 		{grown, "--join b:1", filepath.Join(grown, "cluster.bucket") + " 0s"},
-		{grown, "--join b:1 --bucket " + fresh + " --backup-window 2h", fresh + " 2h0m0s"},
-		{grown, "--config-file " + file, fmt.Sprint("s3://chat/a/ ", 7*24*time.Hour)},
+		{grown, "--join b:1 --bucket " + strconv.Quote(fresh) + " --backup-window 2h", fresh + " 2h0m0s"},
+		{grown, "--config-file " + strconv.Quote(file), fmt.Sprint("s3://chat/a/ ", 7*24*time.Hour)},
 		{fresh, "--join b:1 --backup-window 7d", "--backup-window needs --bucket"},
 		{fresh, "--bucket https://s3.example/chat", "--bucket: want a directory, s3://"},
 		{fresh, "--bucket s3:/chat", "--bucket: s3: invalid URL"},
 	} {
-		args := append(strings.Fields(c.args), "--id", "a", "--port", "1", "--data-dir", filepath.Join(c.parent, "a"))
+		args := append(testenv.Split(c.args), "--id", "a", "--port", "1", "--data-dir", filepath.Join(c.parent, "a"))
 		f, err := parseFlags(t, args)
 		assert.NoError(t, err)
 

@@ -17,6 +17,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"sync"
 	"syscall"
@@ -30,6 +31,7 @@ import (
 	"example.com/chat/fsm/bucket"
 	"example.com/chat/internal/base/wait"
 	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/internal/dev/testenv"
 	"example.com/chat/internal/dev/testport"
 )
 
@@ -153,10 +155,10 @@ func TestTools_Cluster(t *testing.T) {
 		{"change one two three", "nothing was done; add --yes", ""},
 		{"change one two five", "", "five has not joined the cluster; start it with --join"},
 		{"change one two three four", "no other servers", ""},
-		{"backup --to " + filepath.Join(dir, "backup"), "contains cluster", ""},
-		{"backup --to " + filepath.Join(dir, "backup"), "", "choose another name"},
+		{"backup --to " + strconv.Quote(filepath.Join(dir, "backup")), "contains cluster", ""},
+		{"backup --to " + strconv.Quote(filepath.Join(dir, "backup")), "", "choose another name"},
 	} {
-		out, err := c.run(strings.Fields(tool.args)...)
+		out, err := c.run(testenv.Split(tool.args)...)
 		isWrongError := (err == nil) != (tool.problem == "") || (err != nil && !strings.Contains(err.Error(), tool.problem))
 		if !strings.Contains(out, tool.want) || isWrongError {
 			t.Errorf("%s: %v\n%s", tool.args, err, out)
@@ -165,19 +167,23 @@ func TestTools_Cluster(t *testing.T) {
 
 	other := filepath.Join(dir, "other.secret")
 	assert.NoError(t, os.WriteFile(other, []byte(strings.Repeat("o", 32)), 0o600))
+	withCA := "--tls-ca " + strconv.Quote(cert)
+	withOtherSecret := withCA + " --secret-file " + strconv.Quote(other)
+	withoutCA := "--secret-file " + strconv.Quote(filepath.Join(dir, config.SecretName))
 	for args, want := range map[string]string{
-		"--tls-ca " + cert: "use --secret-file",
-		"--tls-ca " + cert + " --secret-file " + other:                       "the cluster secrets differ; check that --secret-file is the file of the nodes",
-		"--secret-file " + filepath.Join(dir, config.SecretName):             "add --tls-ca",
-		"--tls-ca " + cert + " --servers localhost:1 --secret-file " + other: "correct --servers, or start the nodes",
+		withCA:          "use --secret-file",
+		withOtherSecret: "the cluster secrets differ; check that --secret-file is the file of the nodes",
+		withoutCA:       "add --tls-ca",
+		withOtherSecret + " --servers localhost:1": "correct --servers, or start the nodes",
 	} {
-		err := run(t.Context(), append([]string{"status", "--servers", c.addrs[0]}, strings.Fields(args)...), nil, io.Discard, io.Discard)
+		err := run(t.Context(), append([]string{"status", "--servers", c.addrs[0]}, testenv.Split(args)...), nil, io.Discard, io.Discard)
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("status %s: %v, want %q", args, err, want)
 		}
 	}
 
-	code, out := runProgram(t, "client", "--servers", c.addrs[0], "--tls-ca", cert, "status")
+	session := filepath.Join(dir, "session.json")
+	code, out := runProgram(t, "client", "--servers", c.addrs[0], "--tls-ca", cert, "--session", session, "status")
 	if code != 0 || !strings.Contains(out, "connected to one") {
 		t.Errorf("client status: exit %d\n%s", code, out)
 	}

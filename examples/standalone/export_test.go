@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -34,13 +35,13 @@ func TestExport(t *testing.T) {
 	t.Parallel()
 	source, target := startAdminTest(t), startAdminTest(t)
 	dir := t.TempDir()
-	path := func(name string) string { return filepath.Join(dir, name) }
+	path := func(name string) string { return strconv.Quote(filepath.Join(dir, name)) } // for a command line
 	write := func(name, text string) string {
-		must.Do(os.WriteFile(path(name), []byte(text), 0o600))
+		must.Do(os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
 		return path(name)
 	}
 
-	must.Do(os.Mkdir(path("old.files"), 0o700))
+	must.Do(os.Mkdir(filepath.Join(dir, "old.files"), 0o700))
 	write("old.files/plan.txt", "the plan")
 	source.want("import "+write("old.jsonl", exportedLines), "messages imported.* 0 with errors; rooms: 3, files: 1")
 
@@ -103,12 +104,15 @@ func checkSQLite(t *testing.T, dir string) {
 	blocks := regexp.MustCompile("(?s)```sh\n(sqlite3 .*?)```\\s+```text\n(.*?)```").FindSubmatch(guide)
 	assert.NotZero(t, blocks, "the guide has no block for SQLite with its output")
 
-	cmd := exec.CommandContext(t.Context(), "sh", "-ec", string(blocks[1]))
+	// Without -init, SQLite would take its output format from ~/.sqliterc.
+	const withoutSettings = `sqlite3() { command sqlite3 -init /dev/null "$@"; }; `
+	cmd := exec.CommandContext(t.Context(), "sh", "-ec", withoutSettings+string(blocks[1]))
 	cmd.Dir = dir
 	out, err := cmd.CombinedOutput()
 	assert.NoError(t, err, "%s", out)
 	assert.Equal(t, string(blocks[2]), string(out))
 
-	text := must.Get(exec.Command("sqlite3", filepath.Join(dir, "chat.db"), "SELECT text FROM messages ORDER BY time LIMIT 1").Output())
+	const query = "SELECT text FROM messages ORDER BY time LIMIT 1"
+	text := must.Get(exec.Command("sqlite3", "-init", os.DevNull, filepath.Join(dir, "chat.db"), query).Output())
 	assert.Equal(t, "a \"quote\", a \\, a | and\n\\.\n\t👍\n", string(text))
 }

@@ -44,7 +44,10 @@ func TestService(t *testing.T) {
 	}
 	local := strings.NewReplacer(pairs...)
 
-	args := strings.Fields(local.Replace(findInFile(t, "chat.service", `ExecStart=\S+ (.*)`)))
+	args := strings.Fields(findInFile(t, "chat.service", `ExecStart=\S+ (.*)`))
+	for i, arg := range args {
+		args[i] = local.Replace(arg)
+	}
 	noRestart := findInFile(t, "chat.service", `RestartPreventExitStatus=(.*)`)
 	if code, out := runProgram(t, append(args, "--prot=1")...); strconv.Itoa(code) != noRestart {
 		t.Errorf("wrong usage: exit code %d, want %s: %s", code, noRestart, out)

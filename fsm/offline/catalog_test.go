@@ -89,7 +89,7 @@ func describeRanges(ranges []TimeRange) string {
 	var texts []string
 	for _, r := range ranges {
 		to := fmt.Sprint(r.To.Sub(second(0)).Seconds())
-		if r.To.Year() > 1999 {
+		if r.To.UTC().Year() > 1999 {
 			to = "now"
 		}
 		texts = append(texts, fmt.Sprint(r.ClusterID, " ", r.From.Sub(second(0)).Seconds(), " ", to))

@@ -7,6 +7,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"sync"
 	"syscall"
@@ -19,6 +20,7 @@ import (
 	"example.com/chat"
 	"example.com/chat/internal/base/testknobs"
 	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/internal/dev/testenv"
 )
 
 // startNode starts a cluster with one node, and returns its address.
@@ -369,11 +371,11 @@ func TestRun_Flags(t *testing.T) {
 		"no servers":              "status",
 		"form host:port":          "--servers localhost status",
 		"did you mean --servers?": "--sevrers x status",
-		`did you mean "servers"?`: "--config " + typo,
+		`did you mean "servers"?`: "--config " + strconv.Quote(typo),
 		syscall.ENOENT.Error():    "--config missing.json",
 		"frobnicate":              "--servers localhost:1 frobnicate",
 	} {
-		code, _, errs := runOnce(t, "", strings.Fields(args)...)
+		code, _, errs := runOnce(t, "", testenv.Split(args)...)
 		if code != ExitUsage || !strings.Contains(errs, want) {
 			t.Errorf("%s: got %d, %q", args, code, errs)
 		}
@@ -381,7 +383,8 @@ func TestRun_Flags(t *testing.T) {
 
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	code := Run(ctx, "cli", []string{"--servers", "127.0.0.1:1", "status"}, stdinFile(t, ""), io.Discard, io.Discard)
+	args := []string{"--servers", "127.0.0.1:1", "--session", filepath.Join(t.TempDir(), "s"), "status"}
+	code := Run(ctx, "cli", args, stdinFile(t, ""), io.Discard, io.Discard)
 	if code != exitFailed {
 		t.Errorf("canceled context: got %d", code)
 	}

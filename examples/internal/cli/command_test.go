@@ -84,7 +84,7 @@ func TestCommands(t *testing.T) {
 			{alice, "hi", `there is no command "hi"`},
 
 			{alice, "send bob hello  there", "sent bob:1\n"},
-			{bob, "", " alice:1 00:0"},
+			{bob, "", " alice:1 " + time.Now().Format("15:04")},
 			{bob, "unread", "alice        1 unread"},
 			{bob, "query alice", "alice: hello  there\neach line is sent to alice; /leave goes back\n"},
 			{alice, "unread", "no unread messages"},

@@ -7,6 +7,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -21,6 +22,7 @@ import (
 	"example.com/chat"
 	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/dev/must"
+	"example.com/chat/internal/dev/testenv"
 	"example.com/chat/rpc/admin"
 	"example.com/chat/rpc/chattest"
 	"example.com/chat/rpc/client"
@@ -151,7 +153,7 @@ func TestRun_Token(t *testing.T) {
 	args := []string{"--servers", startNode(t), "--session", session}
 	expect := func(in, command, want string) {
 		t.Helper()
-		if _, out, errs := runOnce(t, in, append(args, strings.Fields(command)...)...); !strings.Contains(out+errs, want) {
+		if _, out, errs := runOnce(t, in, append(args, testenv.Split(command)...)...); !strings.Contains(out+errs, want) {
 			t.Errorf("%s: got %q, %q, want %q", command, out, errs, want)
 		}
 	}
@@ -170,8 +172,8 @@ func TestRun_Token(t *testing.T) {
 
 	t.Setenv(tokenVariable, "wrong")
 	expect("", "profile", "rejected the token in CHAT_TOKEN")
-	expect("", "--token-file "+file+" profile", "alice")
-	expect("", "--token-file "+session+" profile", "--token-file: open")
+	expect("", "--token-file "+strconv.Quote(file)+" profile", "alice")
+	expect("", "--token-file "+strconv.Quote(session)+" profile", "--token-file: open")
 }
 
 // TestRun_StatusHasToken: the application demands a token for each call, and a

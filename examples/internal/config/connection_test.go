@@ -6,7 +6,6 @@ import (
 	"errors"
 	"net/http/httptest"
 	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -57,14 +56,14 @@ func TestCheckServers(t *testing.T) {
 // TestTLS_Rejects checks the errors for files that are missing or have another
 // format.
 func TestTLS_Rejects(t *testing.T) {
-	file := filepath.Join(t.TempDir(), "file")
-	assert.NoError(t, os.WriteFile(file, []byte("text"), 0o600))
+	t.Chdir(t.TempDir())
+	assert.NoError(t, os.WriteFile("file", []byte("text"), 0o600))
 	for args, want := range map[string]string{
-		"--tls-ca none":                             "--tls-ca: open none",
-		"--tls-ca " + file:                          "contains no certificate",
-		"--tls-cert " + file:                        "--tls-cert needs --tls-key",
-		"--tls-key " + file:                         "--tls-key needs --tls-cert",
-		"--tls-cert " + file + " --tls-key " + file: "--tls-cert: tls: failed to find any PEM data",
+		"--tls-ca none":                  "--tls-ca: open none",
+		"--tls-ca file":                  "contains no certificate",
+		"--tls-cert file":                "--tls-cert needs --tls-key",
+		"--tls-key file":                 "--tls-key needs --tls-cert",
+		"--tls-cert file --tls-key file": "--tls-cert: tls: failed to find any PEM data",
 	} {
 		var f TLS
 		s := pflag.NewFlagSet("", pflag.ContinueOnError)

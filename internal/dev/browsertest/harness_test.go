@@ -115,6 +115,8 @@ func runTests(m *testing.M) (code int, err error) {
 	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(path), chromedp.DisableGPU,
 		// Without a screen, Chromium would report that there is no mouse.
 		chromedp.Flag("blink-settings", "primaryHoverType=2,primaryPointerType=4,availableHoverTypes=2,availablePointerTypes=4"),
+		// The language of a page without a lang attribute is the browser's.
+		chromedp.Flag("accept-lang", "en-US"),
 		// The microphone beeps, and each page may use it.
 		chromedp.Flag("use-fake-device-for-media-stream", true), chromedp.Flag("use-fake-ui-for-media-stream", true),
 		// For each profile, Chromium would start processes for an address bar

@@ -27,6 +27,7 @@ import (
 	"github.com/alecthomas/assert/v2"
 
 	"example.com/chat"
+	"example.com/chat/internal/dev/testenv"
 	"example.com/chat/internal/dev/testport"
 	"example.com/chat/rpc/admin"
 	"example.com/chat/rpc/client"
@@ -47,7 +48,7 @@ const serverFirst, drainFirst = syscall.SIGTERM, syscall.SIGINT
 // and streamed answers. Nothing may be lost or duplicated, and the restarts may
 // fail no order and cut no answer.
 func TestHTTPOnly(t *testing.T) {
-	if args := strings.Fields(os.Getenv(shopVariable)); len(args) > 0 {
+	if args := testenv.Split(os.Getenv(shopVariable)); len(args) > 0 {
 		assert.NoError(t, runShop(args[0], args[1], args[2], args[3:]))
 		return
 	}
@@ -179,8 +180,8 @@ func startShops(t *testing.T) *shops {
 
 func (s *shops) start(i int) {
 	cmd := exec.CommandContext(s.t.Context(), os.Args[0], "-test.run=^TestHTTPOnly$")
-	cmd.Env = append(os.Environ(), fmt.Sprintf("%s=%d %s/%d %s http://%s/chat/",
-		shopVariable, i, s.dir, i, s.addrs[i], strings.Join(s.addrs[:], "/chat/ http://")))
+	cmd.Env = append(os.Environ(), fmt.Sprintf("%s=%d %q %s http://%s/chat/",
+		shopVariable, i, fmt.Sprint(s.dir, "/", i), s.addrs[i], strings.Join(s.addrs[:], "/chat/ http://")))
 	cmd.Stdout = new(bytes.Buffer)
 	cmd.Stderr = os.Stderr
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}

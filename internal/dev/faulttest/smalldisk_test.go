@@ -22,6 +22,7 @@ import (
 
 	"example.com/chat"
 	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/internal/dev/testenv"
 	"example.com/chat/membership/cluster"
 	"example.com/chat/rpc/client"
 )
@@ -33,9 +34,7 @@ const nodeEnv = "CHAT_NODE"
 // runNode runs a node on the listener in file descriptor 3 until standard input
 // ends. It prints a line when the node is ready, when it waits for free
 // space, and when it fails.
-func runNode(args string) error {
-	id, rest, _ := strings.Cut(args, " ")
-	dir, addrs, _ := strings.Cut(rest, " ")
+func runNode(id, dir string, addrs []string) error {
 	l, err := net.FileListener(os.NewFile(3, "listener"))
 	if err != nil {
 		return err
@@ -45,7 +44,7 @@ func runNode(args string) error {
 		NodeID:          id,
 		DataDir:         dir,
 		Advertise:       l.Addr().String(),
-		Seeds:           strings.Fields(addrs),
+		Seeds:           addrs,
 		BootstrapExpect: 3,
 		ClusterSecret:   bytes.Repeat([]byte("s"), 32),
 		MinFreeDisk:     -1,
@@ -106,7 +105,7 @@ func startProcess(t *testing.T, id, dir string, l *os.File, addrs []string) *pro
 		full:   make(chan string, 1),
 		failed: make(chan string, 1),
 	}
-	p.cmd.Env = append(os.Environ(), nodeEnv+"="+strings.Join(append([]string{id, dir}, addrs...), " "))
+	p.cmd.Env = append(os.Environ(), fmt.Sprintf("%s=%s %q %s", nodeEnv, id, dir, strings.Join(addrs, " ")))
 	p.cmd.ExtraFiles = []*os.File{l}
 	p.cmd.Stderr = &p.output
 	out, err := p.cmd.StdoutPipe()
@@ -148,8 +147,8 @@ func (p *process) stop(t *testing.T) {
 // new ones.
 func TestSmallDisks(t *testing.T) {
 	heavy.Only(t) // TestDisk fills a disk, too
-	if args := os.Getenv(nodeEnv); args != "" {
-		if err := runNode(args); err != nil {
+	if args := testenv.Split(os.Getenv(nodeEnv)); len(args) > 0 {
+		if err := runNode(args[0], args[1], args[2:]); err != nil {
 			fmt.Fprintln(os.Stderr, err)
 			os.Exit(1)
 		}

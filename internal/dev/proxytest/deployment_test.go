@@ -57,7 +57,7 @@ func deploy(t *testing.T, program string, p proxy) *deployment {
 	port := testport.One(t)
 	d := &deployment{t: t, program: program, dir: t.TempDir(), addr: "localhost:" + port}
 	pairs := []string{
-		"/etc/chat/", d.dir + "/", "/etc/ssl/certs/ca-certificates.crt", "proxy.pem", "10.0.0.1", "127.0.0.1",
+		"/etc/chat/", "./", "/etc/ssl/certs/ca-certificates.crt", "proxy.pem", "10.0.0.1", "127.0.0.1",
 		"https://chat.example", "https://" + d.addr, "chat.example:443", d.addr, "chat.example", "localhost",
 		":443", "127.0.0.1:" + port, " 443", " 127.0.0.1:" + port,
 	}

@@ -31,7 +31,7 @@ func TestTenants(t *testing.T) {
 	const secret = "one secret for the tokens of all tenants"
 	port := testport.One(t)
 	d := &deployment{t: t, program: buildProgram(t), dir: t.TempDir(), addr: "localhost:" + port}
-	pairs := []string{"/etc/chat/", d.dir + "/", "chat.example", "localhost", ":443", "127.0.0.1:" + port}
+	pairs := []string{"/etc/chat/", "./", "chat.example", "localhost", ":443", "127.0.0.1:" + port}
 	d.writeFile("jwt.secret", secret)
 	for _, name := range []string{"a", "b"} { // one node stands for all three
 		nodePort := testport.One(t)

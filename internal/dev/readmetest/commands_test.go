@@ -135,6 +135,7 @@ TOKEN=$(call Login alice | sed -E 's/.*"token": *"([^"]*)".*/\1/')
 
 	c := exec.CommandContext(s.t.Context(), "sh", "-c", script+"cmp cat.jpg copy.jpg")
 	c.Dir = s.dir
+	c.Env = append(c.Environ(), "HOME="+s.dir, "XDG_CONFIG_HOME="+s.dir) // hides ~/.curlrc
 	if out, err := c.CombinedOutput(); err != nil || !strings.Contains(string(out), `"receipt"`) {
 		s.t.Errorf("%s: %v\n%s", script, err, out)
 	}

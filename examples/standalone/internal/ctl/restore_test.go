@@ -34,15 +34,16 @@ func TestParseTime(t *testing.T) {
 }
 
 func TestRestore_Rejects(t *testing.T) {
+	t.Chdir(t.TempDir())
 	const restore = "restore --id a --port 1 --data-dir never "
 	for args, want := range map[string]string{
 		restore:                                 "--from or --bucket is missing",
 		restore + "--bucket . --time yesterday": "10m ago",
 		restore + "--from x --time 2026-03-01T10:00": "only one time",
 		restore + "--bucket . --time=":               "--time is empty",
-		"drill --bucket " + t.TempDir():              "no continuous backup",
+		"drill --bucket .":                           "no continuous backup",
 		restore + "--from x --take-bucket":           "needs --bucket",
-		restore + "--bucket " + t.TempDir():          "no continuous backup",
+		restore + "--bucket .":                       "no continuous backup",
 		"verify":                                     "either PATH or --bucket",
 		"verify x --bucket y":                        "either PATH or --bucket",
 	} {

@@ -106,9 +106,13 @@ async function runTour(name, fixture) {
   return { results, output: child.output };
 }
 
-/** start runs a command in a process group of its own, which stop ends. */
+/**
+ * start runs a command in a process group of its own, which stop ends. The
+ * command does not see the developer's settings, such as CHAT_JWT_SECRET.
+ */
 function start([program, ...args]) {
-  const child = spawn(program, args, { cwd: project, detached: true });
+  const env = { PATH: process.env.PATH, HOME: project, TMPDIR: tmpdir(), TZ: process.env.TZ, LANG: process.env.LANG };
+  const child = spawn(program, args, { cwd: project, detached: true, env });
   child.output = "";
   for (const stream of [child.stdout, child.stderr]) stream.on("data", (data) => (child.output += data));
   children.add(child);

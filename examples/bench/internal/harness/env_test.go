@@ -1,0 +1,5 @@
+//go:build unix
+
+package harness
+
+import _ "example.com/chat/internal/dev/testenv" // hides the settings of the developer
