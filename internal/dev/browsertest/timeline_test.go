@@ -38,12 +38,18 @@ func (a person) keepsPlace(what string, change func()) {
 	}
 }
 
-// waitForEnd waits until the page shows the end of the room, with a message.
-// The three sizes are rounded, so they can differ by a pixel.
+// waitForEnd waits until the page shows the end of the room, with a message,
+// and the history above it. A room first shows only its last message, below an
+// edge that stands for the messages that are still loading.
 func (a person) waitForEnd(text string) {
 	a.t.Helper()
 	a.sees(".row:last-child", text)
-	a.waitFor(`((s) => s.scrollHeight - s.clientHeight - s.scrollTop < 2)($(".scroll"))`)
+	a.waitFor(`((view) => {
+	  const { top } = view.getBoundingClientRect();
+	  const hasHistory = [...view.querySelectorAll(".edge")].every((e) => e.getBoundingClientRect().bottom <= top);
+	  // The three sizes are rounded, so they can differ by a pixel.
+	  return hasHistory && view.scrollHeight - view.clientHeight - view.scrollTop < 2;
+	})($(".scroll"))`)
 }
 
 // expectMarker checks the read marker in the page, which moves before that of
