@@ -14,9 +14,8 @@ import (
 func (s accountService) ExportAccount(
 	ctx context.Context, r *chatpb.ExportAccountRequest,
 ) (*chatpb.ExportAccountResponse, error) {
-	p, pageErr := parsePageRequest(0, r.PageToken)
-	from, tokenErr := decodeCursor[state.ExportCursor](p)
-	if err := cmp.Or(pageErr, tokenErr); err != nil {
+	from, err := decodeCursor[state.ExportCursor](r)
+	if err != nil {
 		return nil, err
 	}
 
@@ -42,7 +41,7 @@ func (s accountService) ExportAccount(
 			pageBytes += proto.Size(record)
 			return pageBytes < maxPageBytes
 		})
-		resp.NextPageToken = encodeCursor(next)
+		resp.NextPageToken = encodeCursor(r, next)
 		return err
 	})
 }

@@ -14,14 +14,14 @@ import (
 type accountSearch struct {
 	accountService
 	request *chatpb.ListAccountsRequest
-	page    pageRequest
+	size    int // of the page
 	query   *state.NameQuery
 }
 
 func (s accountService) ListAccounts(
 	ctx context.Context, r *chatpb.ListAccountsRequest,
 ) (*chatpb.ListAccountsResponse, error) {
-	p, err := parsePageRequest(r.PageSize, r.PageToken)
+	size, err := parsePageSize(r.PageSize)
 	if err != nil {
 		return nil, err
 	}
@@ -33,7 +33,7 @@ func (s accountService) ListAccounts(
 	search := accountSearch{
 		accountService: s,
 		request:        r,
-		page:           p,
+		size:           size,
 		query:          s.userQuery(pattern, s.unsearchable(ctx)),
 	}
 	resp := &chatpb.ListAccountsResponse{}
@@ -42,6 +42,8 @@ func (s accountService) ListAccounts(
 		resp.Accounts, resp.NextPageToken, err = search.findInDirectory(ctx)
 	case s.options.Authenticator != nil:
 		resp.Accounts, resp.NextPageToken, err = search.findInOwnRooms(ctx)
+	case r.PageToken != "": // the exact name is the only page
+		err = errPageToken
 	default:
 		resp.Accounts, err = search.findExactName(ctx)
 	}
@@ -51,6 +53,11 @@ func (s accountService) ListAccounts(
 // findInDirectory returns the matches among all accounts, and the token of the
 // next page.
 func (s *accountSearch) findInDirectory(ctx context.Context) ([]*chatpb.Account, string, error) {
+	_, start, err := parseNamedPage(s.request)
+	if err != nil {
+		return nil, "", err
+	}
+
 	page := newAccountPage[string](ctx, s)
 	page.read = func(v *state.View, after string, limit int, add func(*chatpb.Account, string) bool) (string, error) {
 		viewer := s.viewerOf(ctx, v)
@@ -59,14 +66,14 @@ func (s *accountSearch) findInDirectory(ctx context.Context) ([]*chatpb.Account,
 		})
 	}
 
-	next, err := page.fill(ctx, s.page.after, roundDownName)
-	return page.results, encodePageToken(next), err
+	next, err := page.fill(ctx, start, roundDownName)
+	return page.results, encodeNameToken(s.request, next), err
 }
 
 // findInOwnRooms returns the user with the exact name, then the matches among
 // the members of the caller's rooms, and the token of the next page.
 func (s *accountSearch) findInOwnRooms(ctx context.Context) ([]*chatpb.Account, string, error) {
-	_, above, err := parseNumberedPage(s.request.PageSize, s.request.PageToken)
+	_, above, err := parseNumberedPage(s.request)
 	if err != nil {
 		return nil, "", err
 	}
@@ -78,7 +85,7 @@ func (s *accountSearch) findInOwnRooms(ctx context.Context) ([]*chatpb.Account, 
 			return nil, "", err
 		}
 		if isFull := len(found) > 0 && !page.add(found[0], 0); isFull {
-			return found, encodePageToken("0"), nil
+			return found, encodePageToken(s.request, numberFormat, []byte("0")), nil
 		}
 	}
 
@@ -96,11 +103,11 @@ func (s *accountSearch) findInOwnRooms(ctx context.Context) ([]*chatpb.Account, 
 	}
 
 	next, err := page.fill(ctx, above, roundDownNumber)
-	return page.results, encodeNumberToken(next), err
+	return page.results, encodeNumberToken(s.request, next), err
 }
 
 func newAccountPage[P string | uint64](ctx context.Context, s *accountSearch) *matchPage[*chatpb.Account, P] {
-	page := &matchPage[*chatpb.Account, P]{service: s.Service, size: s.page.size, isSearch: true}
+	page := &matchPage[*chatpb.Account, P]{service: s.Service, size: s.size, isSearch: true}
 	hideUsers(ctx, page, chatpb.AccountService_ListAccounts_FullMethodName)
 	return page
 }

@@ -21,9 +21,8 @@ const maxExportedUserBytes = 512 << 10
 func (s hostService) ExportRooms(
 	ctx context.Context, r *adminpb.ExportRoomsRequest,
 ) (*adminpb.ExportRoomsResponse, error) {
-	p, pageErr := parsePageRequest(0, r.PageToken)
-	from, tokenErr := decodeCursor[state.RoomExportCursor](p)
-	err := cmp.Or(pageErr, tokenErr, checkImportCount("room_ids", len(r.RoomIds)))
+	from, tokenErr := decodeCursor[state.RoomExportCursor](r)
+	err := cmp.Or(tokenErr, checkImportCount("room_ids", len(r.RoomIds)))
 	rooms := make([]uint64, len(r.RoomIds))
 	for i := 0; i < len(rooms) && err == nil; i++ {
 		rooms[i], err = parseRoomID(r.RoomIds[i])
@@ -38,7 +37,7 @@ func (s hostService) ExportRooms(
 		for _, record := range records {
 			resp.Records = append(resp.Records, toExportedRecord(record))
 		}
-		resp.NextPageToken = encodeCursor(next)
+		resp.NextPageToken = encodeCursor(r, next)
 		return err
 	})
 }

@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"regexp"
 	"slices"
 	"strings"
@@ -22,6 +23,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoregistry"
 
 	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/dev/must"
 	"example.com/chat/internal/state"
 	"example.com/chat/rpc/adminpb"
 	"example.com/chat/rpc/chatpb"
@@ -90,13 +92,14 @@ func FuzzBearerToken(f *testing.F) {
 // pagedMethod is a method whose request has a page token.
 type pagedMethod struct {
 	name     string
+	request  tokenRequest // an empty one
 	readPage func(token string) (items []string, next string, err error)
 }
 
 // pagedMethods returns all methods with page tokens, for one caller. Each
 // request has those fields of the JSON object fields that it knows.
-func pagedMethods(f *testing.F, h *testHost, caller state.Actor, fields string) (methods []pagedMethod) {
-	ctx := context.WithValue(f.Context(), callerKey{}, caller)
+func pagedMethods(tb testing.TB, h *testHost, caller state.Actor, fields string) (methods []pagedMethod) {
+	ctx := context.WithValue(tb.Context(), callerKey{}, caller)
 	for _, service := range []struct {
 		grpc.ServiceDesc
 		handlers any
@@ -109,13 +112,15 @@ func pagedMethods(f *testing.F, h *testHost, caller state.Actor, fields string) 
 		for _, m := range service.Methods {
 			name := service.ServiceName + "." + m.MethodName
 			d, err := protoregistry.GlobalFiles.FindDescriptorByName(protoreflect.FullName(name))
-			assert.NoError(f, err)
-			tokenField := d.(protoreflect.MethodDescriptor).Input().Fields().ByName("page_token")
+			assert.NoError(tb, err)
+			input := d.(protoreflect.MethodDescriptor).Input()
+			tokenField := input.Fields().ByName("page_token")
 			if tokenField == nil {
 				continue
 			}
+			empty := must.Get(protoregistry.GlobalTypes.FindMessageByName(input.FullName())).New().Interface().(tokenRequest)
 
-			methods = append(methods, pagedMethod{name, func(token string) (items []string, next string, err error) {
+			methods = append(methods, pagedMethod{name, empty, func(token string) (items []string, next string, err error) {
 				response, err := m.Handler(service.handlers, ctx, func(request any) error {
 					err := protojson.UnmarshalOptions{DiscardUnknown: true}.Unmarshal([]byte(fields), request.(proto.Message))
 					if search, ok := request.(*chatpb.SearchMessagesRequest); ok {
@@ -162,14 +167,12 @@ func (m pagedMethod) readAll(token string) (items, tokens []string, err error) {
 	return nil, nil, errors.New("the list does not end")
 }
 
-// FuzzPageToken forges tokens for every list and search. Such a token is
-// INVALID, or leads to a list that ends. This list has only items that the
-// caller can also read without the token.
-func FuzzPageToken(f *testing.F) {
-	h := newTestHost(f, zap.NewNop())
+// newPagedHost returns a host on which most lists have several pages, the methods
+// of these lists, and a room that they read.
+func newPagedHost(tb testing.TB) (_ *testHost, _ []pagedMethod, room uint64) {
+	h := newTestHost(tb, zap.NewNop())
 	users := []testUser{h.newUser("alice"), h.newUser("bob"), h.newUser("carol")}
 	alice := users[0]
-	var room uint64 // the last one
 	for i, u := range slices.Concat(users, users[:1]) {
 		direct := h.mustPropose(u.Actor, &state.OpenDirectRoom{Name: "carol"}).Room
 		room = h.mustPropose(u.Actor, &state.CreateRoom{Name: fmt.Sprint("room", i)}).Room
@@ -186,11 +189,19 @@ func FuzzPageToken(f *testing.F) {
 		h.mustPropose(u.Actor, &state.ReportMessage{Room: room, Seq: 1, Reason: "spam"})
 		h.mustPropose(u.Actor, &state.React{Room: room, Seq: 1, Key: "yes"})
 	}
+
+	fields := fmt.Sprintf(`{"pageSize":1,"roomId":%q,"target":{"roomId":%[1]q},"seq":1,"key":"yes","words":"hello"}`, formatRoomID(room))
+	return h, pagedMethods(tb, h, alice.Actor, fields), room
+}
+
+// FuzzPageToken forges tokens for every list and search. Such a token is
+// INVALID, or leads to a list that ends. This list has only items that the
+// caller can also read without the token.
+func FuzzPageToken(f *testing.F) {
+	h, methods, room := newPagedHost(f)
 	// An export would wait for the log index in a forged token.
 	h.withLock(func() { h.fault = chaterr.ErrNoLeader })
 
-	fields := fmt.Sprintf(`{"pageSize":1,"roomId":%q,"target":{"roomId":%[1]q},"seq":1,"key":"yes","words":"hello"}`, formatRoomID(room))
-	methods := pagedMethods(f, h, alice.Actor, fields)
 	allItems := map[string][]string{}
 	for _, m := range methods {
 		items, tokens, err := m.readAll("")
@@ -201,7 +212,7 @@ func FuzzPageToken(f *testing.F) {
 		if len(tokens) > 0 {
 			content, err := base64.RawURLEncoding.DecodeString(tokens[0])
 			assert.NoError(f, err)
-			f.Add(content)
+			f.Add(content[crc32.Size:])
 		}
 	}
 
@@ -214,15 +225,17 @@ func FuzzPageToken(f *testing.F) {
 	}
 	f.Add([]byte("18446744073709551615"))
 
-	f.Fuzz(func(t *testing.T, content []byte) {
+	f.Fuzz(func(t *testing.T, position []byte) {
 		for _, m := range methods {
-			items, _, err := m.readAll(encodePageToken(string(content)))
-			if err != nil && !errors.Is(err, chaterr.ErrInvalid) && !errors.Is(err, chaterr.ErrNoLeader) {
-				t.Errorf("%s: %v", m.name, err)
-			}
-			for _, item := range items {
-				if !slices.Contains(allItems[m.name], item) {
-					t.Errorf("%s reveals %s", m.name, item)
+			for _, format := range []tokenFormat{nameFormat, numberFormat, cursorFormat, roomsFormat} {
+				items, _, err := m.readAll(encodePageToken(m.request, format, position))
+				if err != nil && !errors.Is(err, chaterr.ErrInvalid) && !errors.Is(err, chaterr.ErrNoLeader) {
+					t.Errorf("%s: %v", m.name, err)
+				}
+				for _, item := range items {
+					if !slices.Contains(allItems[m.name], item) {
+						t.Errorf("%s reveals %s", m.name, item)
+					}
 				}
 			}
 		}

@@ -1,7 +1,6 @@
 package handler
 
 import (
-	"encoding/base64"
 	"strconv"
 	"strings"
 	"unicode"
@@ -26,9 +25,8 @@ const (
 	// have a token for the next page. A matchPage continues in further views.
 	maxExaminedRecords = 500
 
-	// maxInputBytes limits names, patterns and page tokens before they are
-	// processed. It is longer than any useful input, and short enough to be
-	// folded quickly.
+	// maxInputBytes limits names and patterns before they are processed. It is
+	// longer than any useful input, and short enough to be folded quickly.
 	maxInputBytes = 256
 )
 
@@ -148,54 +146,4 @@ func parseRoomID(id string) (uint64, error) {
 		return 0, chaterr.ErrNoSuchRoom
 	}
 	return n, nil
-}
-
-var errPageToken = grpcerr.Invalid("page_token", "is not a token of this list; start again without one")
-
-// pageRequest is the requested page of a list or search.
-type pageRequest struct {
-	size  int
-	after string // decoded page token; empty for the first page
-}
-
-func parsePageRequest(size int32, token string) (pageRequest, error) {
-	p := pageRequest{size: int(size)}
-	switch {
-	case size < 0:
-		return pageRequest{}, grpcerr.Invalid("page_size", "is negative")
-	case size == 0:
-		p.size = defaultPageSize
-	case size > maxPageSize:
-		p.size = maxPageSize
-	}
-
-	after, err := base64.RawURLEncoding.DecodeString(token)
-	if err != nil || len(after) > maxInputBytes {
-		return pageRequest{}, errPageToken
-	}
-	p.after = string(after)
-	return p, nil
-}
-
-// parseNumberedPage is parsePageRequest for a list whose tokens come from
-// encodeNumberToken. n is the number in the token, or 0 for the first page.
-func parseNumberedPage(size int32, token string) (p pageRequest, n uint64, err error) {
-	if p, err = parsePageRequest(size, token); err != nil || p.after == "" {
-		return p, 0, err
-	}
-	if n, err = strconv.ParseUint(p.after, 10, 64); err != nil {
-		return p, 0, errPageToken
-	}
-	return p, n, nil
-}
-
-func encodePageToken(after string) string { return base64.RawURLEncoding.EncodeToString([]byte(after)) }
-
-// encodeNumberToken returns the page token for a number. 0 means the end of the
-// list, which has no token.
-func encodeNumberToken(n uint64) string {
-	if n == 0 {
-		return ""
-	}
-	return encodePageToken(strconv.FormatUint(n, 10))
 }

@@ -1,7 +1,6 @@
 package handler
 
 import (
-	"encoding/base64"
 	"errors"
 	"strings"
 	"testing"
@@ -197,49 +196,5 @@ func TestParseRoomID(t *testing.T) {
 		if got != want || (err == nil) != (want != 0) || isOtherError(err, chaterr.ErrNoSuchRoom) {
 			t.Errorf("%q: got %d, %v, want %d", id, got, err, want)
 		}
-	}
-}
-
-func TestParsePageRequest(t *testing.T) {
-	for name, tt := range map[string]struct {
-		size  int32
-		token string
-		want  int // the page size; 0 for an error
-	}{
-		"the default":    {0, "", 50},
-		"one":            {1, "", 1},
-		"the most":       {500, "", 500},
-		"more":           {501, "", 500},
-		"far more":       {1<<31 - 1, "", 500},
-		"less than none": {-1, "", 0},
-		"a token":        {0, encodePageToken("alice"), 50},
-		"no base64":      {0, "%%%", 0},
-		"padded":         {0, base64.URLEncoding.EncodeToString([]byte("a")), 0},
-		"a long token":   {0, encodePageToken(strings.Repeat("x", maxInputBytes+1)), 0},
-	} {
-		p, err := parsePageRequest(tt.size, tt.token)
-		if p.size != tt.want || (err == nil) != (tt.want != 0) || isOtherError(err, chaterr.ErrInvalid) {
-			t.Errorf("%s: got %+v, %v, want size %d", name, p, err, tt.want)
-		}
-	}
-}
-
-// TestPageRequest_Tokens: parsePageRequest returns the value that was encoded
-// in a page token.
-func TestPageRequest_Tokens(t *testing.T) {
-	for _, after := range []string{"alice", "é", "a\x00b", strings.Repeat("x", state.MaxName)} {
-		if p, err := parsePageRequest(1, encodePageToken(after)); p.after != after || err != nil {
-			t.Errorf("%q came back as %q, %v", after, p.after, err)
-		}
-	}
-
-	for _, n := range []uint64{1, 500, 1<<64 - 1} {
-		if _, got, err := parseNumberedPage(1, encodeNumberToken(n)); got != n || err != nil {
-			t.Errorf("%d came back as %d, %v", n, got, err)
-		}
-	}
-
-	if _, _, err := parseNumberedPage(1, encodePageToken("alice")); !errors.Is(err, chaterr.ErrInvalid) {
-		t.Errorf("the token of another list: got %v", err)
 	}
 }

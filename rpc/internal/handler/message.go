@@ -153,7 +153,7 @@ func (s *Service) convertContent(c content) (mentions []string, attachments []*s
 func (s messageService) ListMessages(
 	ctx context.Context, r *chatpb.ListMessagesRequest,
 ) (*chatpb.ListMessagesResponse, error) {
-	p, firstOfPage, err := parseNumberedPage(r.PageSize, r.PageToken)
+	size, firstOfPage, err := parseNumberedPage(r)
 	if err != nil {
 		return nil, err
 	}
@@ -188,7 +188,7 @@ func (s messageService) ListMessages(
 		profiles := s.newProfileReader(v)
 		pageBytes := 0
 		add := func(m state.Message) bool {
-			if len(resp.Messages) == p.size {
+			if len(resp.Messages) == size {
 				return false
 			}
 
@@ -205,7 +205,7 @@ func (s messageService) ListMessages(
 		if err != nil {
 			return err
 		}
-		resp.NextPageToken = encodeNumberToken(next)
+		resp.NextPageToken = encodeNumberToken(r, next)
 		resp.QuotedMessages, err = s.readMessages(ctx, v, id, quotedSeqs(resp.Messages), maxPageBytes)
 		return err
 	})
@@ -403,7 +403,7 @@ func (s messageService) React(ctx context.Context, r *chatpb.ReactRequest) (*cha
 func (s messageService) ListReactions(
 	ctx context.Context, r *chatpb.ListReactionsRequest,
 ) (*chatpb.ListReactionsResponse, error) {
-	p, afterID, err := parseNumberedPage(r.PageSize, r.PageToken)
+	size, afterID, err := parseNumberedPage(r)
 	if err != nil {
 		return nil, err
 	}
@@ -424,9 +424,9 @@ func (s messageService) ListReactions(
 
 		next, err := v.Reactions(id, r.Seq, afterID, maxExaminedRecords, func(user string, keys []string) bool {
 			resp.Users = append(resp.Users, &chatpb.UserReactions{User: user, Keys: keys})
-			return len(resp.Users) < p.size
+			return len(resp.Users) < size
 		})
-		resp.NextPageToken = encodeNumberToken(next)
+		resp.NextPageToken = encodeNumberToken(r, next)
 		return err
 	})
 	return resp, err
@@ -472,18 +472,18 @@ func (s messageService) ReportMessage(
 func (s messageService) ListSavedMessages(
 	ctx context.Context, r *chatpb.ListSavedMessagesRequest,
 ) (*chatpb.ListSavedMessagesResponse, error) {
-	p, err := parsePageRequest(r.PageSize, r.PageToken)
+	size, err := parsePageSize(r.PageSize)
 	if err != nil {
 		return nil, err
 	}
-	after, err := decodeCursor[state.SavedMessage](p)
+	after, err := decodeCursor[state.SavedMessage](r)
 	if err != nil {
 		return nil, err
 	}
 
 	resp := &chatpb.ListSavedMessagesResponse{}
 	err = s.withQueuedView(ctx, func(v *state.View) error {
-		saved, err := v.SavedMessages(callerFromContext(ctx).Account, after, min(p.size, maxBatch))
+		saved, err := v.SavedMessages(callerFromContext(ctx).Account, after, min(size, maxBatch))
 		if err != nil {
 			return err
 		}
@@ -498,8 +498,8 @@ func (s messageService) ListSavedMessages(
 			}
 		}
 
-		if len(saved) == min(p.size, maxBatch) {
-			resp.NextPageToken = encodeCursor(saved[len(saved)-1])
+		if len(saved) == min(size, maxBatch) {
+			resp.NextPageToken = encodeCursor(r, saved[len(saved)-1])
 		}
 		return nil
 	})

@@ -28,10 +28,10 @@ const (
 func (s messageService) SearchMessages(
 	ctx context.Context, r *chatpb.SearchMessagesRequest,
 ) (*chatpb.SearchMessagesResponse, error) {
-	p, pageErr := parsePageRequest(r.PageSize, r.PageToken)
-	from, tokenErr := parseSearchToken(p)
+	size, sizeErr := parsePageSize(r.PageSize)
+	from, tokenErr := decodeCursor[search.Cursor](r)
 	q, sender, queryErr := s.parseQuery(r)
-	if err := cmp.Or(pageErr, tokenErr, queryErr); err != nil {
+	if err := cmp.Or(sizeErr, tokenErr, queryErr); err != nil {
 		return nil, err
 	}
 
@@ -70,20 +70,12 @@ func (s messageService) SearchMessages(
 			pageBytes += proto.Size(out)
 			resp.Messages = append(resp.Messages, out)
 			resp.Highlights = append(resp.Highlights, findHighlights(m.Text, q.Terms))
-			return len(resp.Messages) < p.size && pageBytes < maxPageBytes
+			return len(resp.Messages) < size && pageBytes < maxPageBytes
 		})
-		resp.NextPageToken = encodePageToken(string(next.Token()))
+		resp.NextPageToken = encodeCursor(r, next)
 		return err
 	})
 	return resp, s.ignoreMissingAccount(ctx, r.Target, err)
-}
-
-func parseSearchToken(p pageRequest) (search.Cursor, error) {
-	from, ok := search.ParseToken([]byte(p.after))
-	if !ok {
-		return search.Cursor{}, errPageToken
-	}
-	return from, nil
 }
 
 func findHighlights(messageText string, terms []text.Term) *chatpb.Highlights {

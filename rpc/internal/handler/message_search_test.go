@@ -23,7 +23,7 @@ func TestSearchMessages_Invalid(t *testing.T) {
 	ctx := h.newUser("alice").withToken(t.Context())
 	for _, r := range []*chatpb.SearchMessagesRequest{
 		{Words: "?!"}, {Words: strings.Repeat("a", maxInputBytes+1)}, {Words: strings.Repeat("a ", maxSearchTerms+1)}, {Sender: "a b"},
-		{EndTime: &timestamppb.Timestamp{Nanos: -1}}, {PageSize: -1}, {PageToken: "?"}, {PageToken: encodeNumberToken(1)}, {Target: &chatpb.Target{}},
+		{EndTime: &timestamppb.Timestamp{Nanos: -1}}, {PageSize: -1}, {PageToken: "?"}, {PageToken: encodeCursor(&chatpb.SearchMessagesRequest{}, uint64(1))}, {Target: &chatpb.Target{}},
 	} {
 		_, err := chatpb.NewMessageServiceClient(h.conn).SearchMessages(ctx, r)
 		wantStatus(t, r.String(), err, codes.InvalidArgument, "INVALID")

@@ -10,7 +10,7 @@ import (
 func (s roomService) ListThreads(
 	ctx context.Context, r *chatpb.ListThreadsRequest,
 ) (*chatpb.ListThreadsResponse, error) {
-	p, above, err := parseNumberedPage(r.PageSize, r.PageToken)
+	size, above, err := parseNumberedPage(r)
 	if err != nil {
 		return nil, err
 	}
@@ -27,8 +27,8 @@ func (s roomService) ListThreads(
 		if r.OnlyFollowed {
 			list = v.FollowedThreads
 		}
-		next, err := list(callerFromContext(ctx).Account, room, above, maxExaminedRecords, s.addRooms(v, &resp.Threads, p))
-		resp.NextPageToken = encodeNumberToken(next)
+		next, err := list(callerFromContext(ctx).Account, room, above, maxExaminedRecords, s.addRooms(v, &resp.Threads, size))
+		resp.NextPageToken = encodeNumberToken(r, next)
 		return err
 	})
 }

@@ -274,21 +274,21 @@ func (s roomService) LeaveRoom(ctx context.Context, r *chatpb.LeaveRoomRequest) 
 
 // addRooms returns a function that adds rooms to a page, and returns false when
 // the page is full.
-func (s *Service) addRooms(v *state.View, page *[]*chatpb.Room, p pageRequest) func(state.Room) bool {
+func (s *Service) addRooms(v *state.View, page *[]*chatpb.Room, size int) func(state.Room) bool {
 	profiles := s.newProfileReader(v)
 	bytes := 0
 	return func(r state.Room) bool {
 		room := profiles.toRoom(r)
 		*page = append(*page, room)
 		bytes += proto.Size(room)
-		return len(*page) < p.size && bytes < maxPageBytes
+		return len(*page) < size && bytes < maxPageBytes
 	}
 }
 
 func (s roomService) SearchRooms(
 	ctx context.Context, r *chatpb.SearchRoomsRequest,
 ) (*chatpb.SearchRoomsResponse, error) {
-	p, err := parsePageRequest(r.PageSize, r.PageToken)
+	size, start, err := parseNamedPage(r)
 	if err != nil {
 		return nil, err
 	}
@@ -300,7 +300,7 @@ func (s roomService) SearchRooms(
 	account := callerFromContext(ctx).Account
 	hasDirectory := s.hasDirectory(ctx)
 	query := pattern.query()
-	page := &matchPage[*chatpb.Room, string]{service: s.Service, size: p.size, isSearch: hasDirectory && query != nil}
+	page := &matchPage[*chatpb.Room, string]{service: s.Service, size: size, isSearch: hasDirectory && query != nil}
 	hideRooms(ctx, page)
 	page.read = func(v *state.View, after string, limit int, add func(*chatpb.Room, string) bool) (string, error) {
 		profiles := s.newProfileReader(v)
@@ -324,14 +324,14 @@ func (s roomService) SearchRooms(
 		return "", err
 	}
 
-	next, err := page.fill(ctx, p.after, roundDownName)
-	return &chatpb.SearchRoomsResponse{Rooms: page.results, NextPageToken: encodePageToken(next)}, err
+	next, err := page.fill(ctx, start, roundDownName)
+	return &chatpb.SearchRoomsResponse{Rooms: page.results, NextPageToken: encodeNameToken(r, next)}, err
 }
 
 func (s roomService) ListMembers(
 	ctx context.Context, r *chatpb.ListMembersRequest,
 ) (*chatpb.ListMembersResponse, error) {
-	p, afterID, err := parseNumberedPage(r.PageSize, r.PageToken)
+	size, afterID, err := parseNumberedPage(r)
 	if err != nil {
 		return nil, err
 	}
@@ -349,7 +349,7 @@ func (s roomService) ListMembers(
 	}
 
 	var query *state.NameQuery
-	page := &matchPage[*chatpb.Member, uint64]{service: s.Service, size: p.size}
+	page := &matchPage[*chatpb.Member, uint64]{service: s.Service, size: size}
 	if r.Pattern != "" || pattern.mentions != nil {
 		page.isSearch = true
 		query = s.userQuery(pattern, namecache.Disabled)
@@ -381,7 +381,7 @@ func (s roomService) ListMembers(
 	}
 
 	next, err := page.fill(ctx, afterID, roundDownNumber)
-	return &chatpb.ListMembersResponse{Members: page.results, NextPageToken: encodeNumberToken(next)}, err
+	return &chatpb.ListMembersResponse{Members: page.results, NextPageToken: encodeNumberToken(r, next)}, err
 }
 
 // readChangedRoom returns a room as the caller sees it, after the caller's

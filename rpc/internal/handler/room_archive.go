@@ -2,8 +2,6 @@ package handler
 
 import (
 	"context"
-	"encoding/base64"
-	"encoding/binary"
 
 	"example.com/chat/internal/base/cursor"
 	"example.com/chat/internal/state"
@@ -26,11 +24,11 @@ func (s roomService) ListRooms(ctx context.Context, r *chatpb.ListRoomsRequest) 
 		return s.listArchivedRooms(ctx, r)
 	}
 
-	p, err := parsePageRequest(r.PageSize, "")
+	size, err := parsePageSize(r.PageSize)
 	if err != nil {
 		return nil, err
 	}
-	ids, err := parseRoomsToken(r.PageToken)
+	ids, err := parseRoomsToken(r)
 	if err != nil {
 		return nil, err
 	}
@@ -42,17 +40,17 @@ func (s roomService) ListRooms(ctx context.Context, r *chatpb.ListRoomsRequest) 
 			resp.Cursor = cursor.Cursor{Cluster: v.ClusterID(), Position: cursor.EndOf(v.Applied())}.String()
 			ids, _ = v.RoomOrder(account) // Rooms returns the error
 		}
-		ids, err = v.Rooms(account, ids, maxExaminedRecords, s.addRooms(v, &resp.Rooms, p))
+		ids, err = v.Rooms(account, ids, maxExaminedRecords, s.addRooms(v, &resp.Rooms, size))
 		return err
 	})
-	resp.NextPageToken = encodeRoomsToken(ids)
+	resp.NextPageToken = encodeRoomsToken(r, ids)
 	return resp, err
 }
 
 func (s roomService) listArchivedRooms(
 	ctx context.Context, r *chatpb.ListRoomsRequest,
 ) (*chatpb.ListRoomsResponse, error) {
-	p, belowID, err := parseNumberedPage(r.PageSize, r.PageToken)
+	size, belowID, err := parseNumberedPage(r)
 	if err != nil {
 		return nil, err
 	}
@@ -60,48 +58,9 @@ func (s roomService) listArchivedRooms(
 	account := callerFromContext(ctx).Account
 	resp := &chatpb.ListRoomsResponse{}
 	err = s.withQueuedView(ctx, func(v *state.View) error {
-		next, err := v.ArchivedRooms(account, belowID, maxExaminedRecords, s.addRooms(v, &resp.Rooms, p))
-		resp.NextPageToken = encodeNumberToken(next)
+		next, err := v.ArchivedRooms(account, belowID, maxExaminedRecords, s.addRooms(v, &resp.Rooms, size))
+		resp.NextPageToken = encodeNumberToken(r, next)
 		return err
 	})
 	return resp, err
-}
-
-// roomsTokenTag is the first byte of a token of encodeRoomsToken. The tokens of
-// other lists begin with a printable character.
-const roomsTokenTag = 1
-
-// encodeRoomsToken returns the page token for the active rooms that are left.
-// Each message changes their order, so a token with a position in the list
-// would skip rooms. Therefore the token has all their IDs. It needs no
-// signature, because each page checks the memberships.
-func encodeRoomsToken(ids []uint64) string {
-	if len(ids) == 0 {
-		return ""
-	}
-	b := []byte{roomsTokenTag}
-	for _, id := range ids {
-		b = binary.AppendUvarint(b, id)
-	}
-	return base64.RawURLEncoding.EncodeToString(b)
-}
-
-// parseRoomsToken is the inverse of encodeRoomsToken.
-func parseRoomsToken(token string) (ids []uint64, err error) {
-	if token == "" {
-		return nil, nil
-	}
-
-	b, err := base64.RawURLEncoding.DecodeString(token)
-	isValid := err == nil && len(b) > 1 && b[0] == roomsTokenTag
-	for at := 1; isValid && at < len(b); {
-		id, n := binary.Uvarint(b[at:])
-		ids = append(ids, id)
-		at += n
-		isValid = n > 0 && len(ids) <= state.MaxRoomOrder
-	}
-	if !isValid {
-		return nil, errPageToken
-	}
-	return ids, nil
 }
