@@ -1500,7 +1500,8 @@ type ListAccountsRequest struct {
 	// when only the whole name matches. At most 256 bytes.
 	Pattern string `protobuf:"bytes,1,opt,name=pattern,proto3" json:"pattern,omitempty"`
 	// The maximum number of results. 0 means 50, and values above 500 mean 500. A
-	// negative size is INVALID, and so is a malformed page_token.
+	// negative size is INVALID, and so is a page_token that is malformed or that
+	// another method has returned.
 	PageSize int32 `protobuf:"varint,2,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
 	// The next_page_token of the previous page. Empty for the first page.
 	PageToken     string `protobuf:"bytes,3,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`

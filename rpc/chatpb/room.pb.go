@@ -2151,8 +2151,7 @@ type ListMembersRequest struct {
 	// A client passes what follows an @ in a message: "Al, look" finds Al, but not
 	// the thousands of users whom the pattern "Al" matches. Spellings and hidden
 	// accounts are treated as for pattern. At most 200 texts of 1,024 bytes each.
-	// Older nodes ignore this field, so also set pattern, and check the results.
-	// In JSON, they reject it like any unknown field.
+	// In a large room, the search is faster if pattern is also set.
 	MentionTexts  []string `protobuf:"bytes,6,rep,name=mention_texts,json=mentionTexts,proto3" json:"mention_texts,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -6451,7 +6451,8 @@ definitions:
         format: int32
         description: |-
           The maximum number of results. 0 means 50, and values above 500 mean 500. A
-          negative size is INVALID, and so is a malformed page_token.
+          negative size is INVALID, and so is a page_token that is malformed or that
+          another method has returned.
       pageToken:
         type: string
         description: The next_page_token of the previous page. Empty for the first
@@ -6501,8 +6502,7 @@ definitions:
           A client passes what follows an @ in a message: "Al, look" finds Al, but not
           the thousands of users whom the pattern "Al" matches. Spellings and hidden
           accounts are treated as for pattern. At most 200 texts of 1,024 bytes each.
-          Older nodes ignore this field, so also set pattern, and check the results.
-          In JSON, they reject it like any unknown field.
+          In a large room, the search is faster if pattern is also set.
   raftchat.v1.ListMembersResponse:
     type: object
     properties:

@@ -43,8 +43,8 @@ async function applyMessage(message) {
     return registration.showNotification(title, { body, tag, silent: true, data: outdated[0].data });
 
   closeAll(outdated);
-  // Only a node of an earlier version sends Safari more than deletions.
-  if (isSafari) await showBriefly(message.isDeletion ? "Message deleted" : "Notifications updated");
+  // Apart from news, Safari receives only deletions.
+  if (isSafari) await showBriefly("Message deleted");
 }
 
 /**

@@ -10,5 +10,5 @@
   temml: MIT
 */
 import "./client.js";
-import "./ui/chunk-JXDR3F7M.js";
-export * from "./ui/index-2L6AQ7UQ.js";
+import "./ui/chunk-7BP2B7BZ.js";
+export * from "./ui/index-7VRFE4AT.js";

@@ -778,7 +778,8 @@ export type ListAccountsRequest = Message<"raftchat.v1.ListAccountsRequest"> & {
 
   /**
    * The maximum number of results. 0 means 50, and values above 500 mean 500. A
-   * negative size is INVALID, and so is a malformed page_token.
+   * negative size is INVALID, and so is a page_token that is malformed or that
+   * another method has returned.
    *
    * @generated from field: int32 page_size = 2;
    */
