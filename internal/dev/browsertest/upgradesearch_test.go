@@ -209,22 +209,12 @@ func (c *corpus) checkOperatorLists(nodes []nodeClient) {
 	accounts := readPages(c, nodes, adminpb.AdminService_ListAccounts_FullMethodName,
 		&adminpb.ListAccountsRequest{Pattern: commonName, PageSize: 2},
 		(*adminpb.ListAccountsResponse).GetAccounts, func(a *adminpb.ManagedAccount) string { return a.Account.Name })
-	c.expect(nodes, "the operator's accounts", c.users, withoutRepeatedName(nodes, accounts))
+	c.expect(nodes, "the operator's accounts", c.users, accounts)
 
 	rooms := readPages(c, nodes, adminpb.AdminService_ListRooms_FullMethodName,
 		&adminpb.ListRoomsRequest{Pattern: commonName, PageSize: 2},
 		(*adminpb.ListRoomsResponse).GetRooms, (*chatpb.Room).GetName)
-	c.expect(nodes, "the operator's rooms", c.rooms, withoutRepeatedName(nodes, rooms))
-}
-
-// withoutRepeatedName allows for a limit that the guide names. If a list begins
-// with the whole name, a version with another order lists that name again.
-func withoutRepeatedName(nodes []nodeClient, names []string) []string {
-	isMixed := slices.ContainsFunc(nodes, func(c nodeClient) bool { return c.node.version != nodes[0].node.version })
-	if isMixed && slices.Index(names, commonName) == 0 && slices.Contains(names[1:], commonName) {
-		return names[1:]
-	}
-	return names
+	c.expect(nodes, "the operator's rooms", c.rooms, rooms)
 }
 
 // expect compares results in any order.

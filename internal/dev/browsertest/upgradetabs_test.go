@@ -8,10 +8,7 @@ import (
 	"net/http/httptest"
 	"net/http/httputil"
 	"path"
-	"slices"
-	"strings"
 	"sync/atomic"
-	"time"
 
 	"github.com/alecthomas/assert/v2"
 
@@ -83,7 +80,6 @@ func (p *upgradeTabs) startBalancer(files map[string]*version) string {
 func (p *upgradeTabs) checkMessages() {
 	for _, sender := range p.tabs {
 		word := newWord()
-		start := time.Now()
 		sender.say("@Ada Lovelace, " + word)
 
 		for _, tab := range p.tabs {
@@ -91,11 +87,11 @@ func (p *upgradeTabs) checkMessages() {
 			tab.waitFor(`$$(".row .body").filter((e) => e.textContent.includes(%q)).length === 1`, word)
 		}
 		sender.expect(`globalThis.isFirstLoad`, "true")
-		p.checkMention(sender, word, start)
+		p.checkMention(sender, word)
 	}
 }
 
-func (p *upgradeTabs) checkMention(sender person, word string, start time.Time) {
+func (p *upgradeTabs) checkMention(sender person, word string) {
 	t := sender.t
 	var found []client.Message
 	for m, err := range p.reader.Search(client.WithConsistency(t.Context(), client.Linearizable), word, client.SearchQuery{}) {
@@ -103,17 +99,7 @@ func (p *upgradeTabs) checkMention(sender person, word string, start time.Time) 
 		found = append(found, m)
 	}
 	assert.Equal(t, 1, len(found), "the copies of a message of %s", sender.name)
-
-	// The scripts of the release candidate give up a lookup after two seconds.
-	delay := found[0].Time.Sub(start)
-	mayGiveUp := strings.Contains(sender.name, "old") && delay >= 2*time.Second
-	switch {
-	case slices.Equal(found[0].Mentions, []string{"reader"}):
-	case mayGiveUp:
-		t.Logf("%s has given up a mention after %v", sender.name, delay)
-	default:
-		t.Errorf("%s has sent the mentions %q after %v", sender.name, found[0].Mentions, delay)
-	}
+	assert.Equal(t, []string{"reader"}, found[0].Mentions, "the mentions of %s", sender.name)
 }
 
 // checkThreadsAndSearch lets each page reply in a thread, and find its reply.
