@@ -5,4 +5,5 @@
 //
 //	make test-hosts     # gin, echo, chi, Kratos, fx, go-grpc-middleware, codecs
 //	make release-hosts  # also PocketBase, go-zero and Consul
+//	make long-newest    # builds beside the newest Sentry, gRPC and others
 package hosttest
