@@ -175,6 +175,42 @@ func expectError(t *testing.T, err, want error, texts ...string) {
 	}
 }
 
+// A restore lists only the log after its base, unless that base is corrupt.
+func TestRestoreAt_ListsLittle(t *testing.T) {
+	c, _ := newFakeCluster(t)
+	var bases []backup.Base
+	var entries []uint64
+	for i := range 4 {
+		at := float64(10 * (i + 1))
+		bases = append(bases, c.writeBase(at))
+		for n := range 5 {
+			entries = append(entries, c.change(at+1+float64(n)))
+			c.upload()
+		}
+	}
+
+	expectListed := func(at time.Time, wantEntry uint64, wantObjects int64) {
+		t.Helper()
+		var listed int64
+		o := c.options()
+		o.Progress = func(p Progress) {
+			if p.Step == "listing the backup" {
+				listed = max(listed, p.Done)
+			}
+		}
+		r, err := RestoreAt(t.Context(), at, o)
+		if err != nil || r.LastEntry != wantEntry || listed != wantObjects {
+			t.Errorf("%v: got %+v, %v after %d keys, want entry %d after %d", at, r, err, listed, wantEntry, wantObjects)
+		}
+	}
+
+	expectListed(time.Time{}, entries[19], 5)
+	expectListed(second(33), entries[11], 10)
+	c.corrupt(bases[3].Prefix())
+	expectListed(time.Time{}, entries[19], 11) // one key shows where the earlier log ends
+	c.expectFailure(t.Context(), time.Now().Add(time.Hour), ErrTimeNotInBackup, "restored: 1999-01-01T00:00:01.000Z to")
+}
+
 // A restore ends exactly before its time, also within an object, and with
 // objects that overlap.
 func TestRestoreAt(t *testing.T) {

@@ -91,6 +91,25 @@ func (h *History) ListLog(ctx context.Context, after uint64, more func(objects i
 	return nil
 }
 
+// ListEarlierLog adds the keys of the log objects whose last entries are after
+// the entry after, and not after the entry until, where Log must begin.
+func (h *History) ListEarlierLog(ctx context.Context, after, until uint64, report func(objects int)) error {
+	earlier := NewHistory(h.Bucket, h.ClusterID, nil)
+	err := earlier.ListLog(ctx, after, func(objects int) bool {
+		report(len(h.Log) + objects)
+		return earlier.LastEntry <= until
+	})
+	if err != nil {
+		return err
+	}
+
+	earlier.Log = slices.DeleteFunc(earlier.Log, func(o LogObject) bool { return o.Last > until })
+	h.Log = append(earlier.Log, h.Log...)
+	h.StartMS = min(h.StartMS, earlier.StartMS)
+	h.measure()
+	return nil
+}
+
 func (h *History) addUpload(t time.Time, lastEntry uint64) {
 	h.LastEntry = max(h.LastEntry, lastEntry)
 	if !t.IsZero() {

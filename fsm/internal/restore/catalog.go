@@ -40,6 +40,8 @@ type Catalog struct {
 	bucket   bucket.Bucket
 	progress ProgressFunc
 	lease    fencing.Lease
+	// fromMS is the earliest time for which the logs were listed at first.
+	fromMS int64
 	// isPartial is true if Clusters lacks the predecessors of the owner.
 	isPartial bool
 	// nowMS is the latest time that is not in the future, for the clock of this
@@ -49,7 +51,12 @@ type Catalog struct {
 
 // ReadCatalog lists the backups of all clusters in a bucket.
 func ReadCatalog(ctx context.Context, b bucket.Bucket, progress ProgressFunc) (*Catalog, error) {
-	c, err := newCatalog(ctx, b, progress)
+	return readFrom(ctx, b, progress, 0)
+}
+
+// readFrom is [ReadCatalog] for the restore of a time.
+func readFrom(ctx context.Context, b bucket.Bucket, progress ProgressFunc, timeMS int64) (*Catalog, error) {
+	c, err := newCatalog(ctx, b, progress, timeMS)
 	if err != nil {
 		return nil, err
 	}
@@ -60,7 +67,7 @@ func ReadCatalog(ctx context.Context, b bucket.Bucket, progress ProgressFunc) (*
 // without a volume leaves a cluster at each deployment, so readNewest skips the
 // predecessors of an owner that has run.
 func readNewest(ctx context.Context, b bucket.Bucket, progress ProgressFunc) (*Catalog, error) {
-	c, err := newCatalog(ctx, b, progress)
+	c, err := newCatalog(ctx, b, progress, never)
 	if err != nil {
 		return nil, err
 	}
@@ -85,7 +92,7 @@ func readNewest(ctx context.Context, b bucket.Bucket, progress ProgressFunc) (*C
 }
 
 // newCatalog returns a catalog that has only read the lease.
-func newCatalog(ctx context.Context, b bucket.Bucket, progress ProgressFunc) (*Catalog, error) {
+func newCatalog(ctx context.Context, b bucket.Bucket, progress ProgressFunc, fromMS int64) (*Catalog, error) {
 	b = RetryingBucket{b}
 	lease, err := fencing.ReadLease(ctx, b)
 	if err != nil {
@@ -98,6 +105,7 @@ func newCatalog(ctx context.Context, b bucket.Bucket, progress ProgressFunc) (*C
 		bucket:   b,
 		progress: progress,
 		lease:    lease,
+		fromMS:   fromMS,
 		nowMS:    ToMS(time.Now()),
 	}, nil
 }
@@ -130,7 +138,7 @@ func (c *Catalog) read(ctx context.Context, ids []string) error {
 		if slices.ContainsFunc(c.Clusters, func(h *History) bool { return h.ClusterID == id }) {
 			continue
 		}
-		h, err := readHistory(ctx, c.bucket, id, c.progress)
+		h, err := readHistory(ctx, c.bucket, id, c.fromMS, c.progress)
 		if err != nil {
 			return err
 		}
@@ -165,7 +173,7 @@ func ReadCatalogFor(ctx context.Context, b bucket.Bucket, progress ProgressFunc,
 	}
 
 	for renewals := 0; ; renewals++ {
-		c, err := ReadCatalog(ctx, b, progress)
+		c, err := readFrom(ctx, b, progress, timeMS)
 		if err != nil || renewals == 2 {
 			return c, err
 		}
@@ -217,7 +225,10 @@ func (c *Catalog) Find(ctx context.Context, timeMS int64) (*History, backup.Chai
 		return nil, backup.Chain{}, c.withRanges(ctx, fmt.Errorf("%w: the backup begins later", chaterr.ErrTimeNotInBackup))
 	}
 
-	s, ok := h.ChainFor(timeMS)
+	s, ok, err := h.findChain(ctx, timeMS)
+	if err != nil {
+		return nil, backup.Chain{}, err
+	}
 	if !ok {
 		return nil, backup.Chain{}, c.withRanges(ctx, h.explain(timeMS))
 	}
@@ -271,6 +282,11 @@ func (c *Catalog) withRanges(ctx context.Context, err error) error {
 	if c.isPartial && c.readAll(ctx) != nil {
 		return err
 	}
+	for _, h := range c.Clusters {
+		if h.listFrom(ctx, 0) != nil {
+			return err
+		}
+	}
 
 	var texts []string
 	for _, r := range c.Ranges() {
@@ -282,8 +298,9 @@ func (c *Catalog) withRanges(ctx context.Context, err error) error {
 	return fmt.Errorf("%w; these times can be restored: %s", err, strings.Join(texts, ", "))
 }
 
-// Ranges returns the times that Find accepts, in their order. The result of
-// Find changes only at a few times, so Ranges tries each of them.
+// Ranges returns the times that Find accepts, in their order. The catalog must
+// be from [ReadCatalog]. The result of Find changes only at a few times, so
+// Ranges tries each of them.
 func (c *Catalog) Ranges() (ranges []TimeRange) {
 	changes := []int64{c.nowMS + 1, min(c.End.TimeMS, c.nowMS) + 1}
 	for _, h := range c.Clusters {

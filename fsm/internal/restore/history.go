@@ -29,21 +29,71 @@ type History struct {
 	*backup.History
 	Progress   ProgressFunc
 	lastUpload time.Time // unlike EndMS, also for the owner
+
+	// listedAfter is the entry after which Log begins. The bases before it seem
+	// to lead nowhere.
+	listedAfter uint64
 }
 
-// readHistory reads the keys of a cluster.
-func readHistory(ctx context.Context, b bucket.Bucket, clusterID string, progress ProgressFunc) (*History, error) {
+// readHistory reads the keys of a cluster for the restore of a time. A log can
+// have millions of objects, so it skips those that the best base for that time
+// makes unnecessary.
+func readHistory(
+	ctx context.Context, b bucket.Bucket, clusterID string, timeMS int64, progress ProgressFunc,
+) (*History, error) {
 	bases, err := backup.ListBases(ctx, b, clusterID)
 	if err != nil {
 		return nil, err
 	}
 
 	h := &History{History: backup.NewHistory(b, clusterID, bases), Progress: progress}
-	report := progress.Step("listing the backup", "objects", 0)
-	return h, h.ListLog(ctx, 0, func(objects int) bool {
-		report(int64(objects))
+	for _, s := range h.Chains {
+		if s.Time.UnixMilli() <= timeMS {
+			h.listedAfter = s.Index
+		}
+	}
+
+	return h, h.ListLog(ctx, h.listedAfter, func(objects int) bool {
+		h.reportListed(objects)
 		return true
 	})
+}
+
+func (h *History) reportListed(objects int) {
+	h.Progress.Step("listing the backup", "objects", 0)(int64(objects))
+}
+
+// findChain is [backup.History.ChainFor]. If the best base is of no use, it
+// lists the log of one earlier base after the other. So the listing is complete
+// if it finds no base.
+func (h *History) findChain(ctx context.Context, timeMS int64) (s backup.Chain, ok bool, err error) {
+	for {
+		if s, ok = h.ChainFor(timeMS); ok || h.listedAfter == 0 {
+			return s, ok, nil
+		}
+
+		var previous uint64
+		for _, s := range h.Chains {
+			if s.Index < h.listedAfter {
+				previous = s.Index
+			}
+		}
+		if err := h.listFrom(ctx, previous); err != nil {
+			return s, false, err
+		}
+	}
+}
+
+// listFrom extends the listing back to the objects after an entry.
+func (h *History) listFrom(ctx context.Context, after uint64) error {
+	if after >= h.listedAfter {
+		return nil
+	}
+	if err := h.ListEarlierLog(ctx, after, h.listedAfter, h.reportListed); err != nil {
+		return err
+	}
+	h.listedAfter = after
+	return nil
 }
 
 // endsBefore reports whether the backup has no change at a time or later.
