@@ -30,7 +30,7 @@ type Restorer interface {
 	// Commit makes this node the only server of the restored cluster, in the
 	// [Store] and in [Raft]. Of several nodes that have prepared the same
 	// backup, it succeeds on at most one.
-	Commit(ctx context.Context) error
+	Commit(ctx context.Context, report func(string)) error
 
 	// Discard removes what Prepare has left.
 	Discard()
@@ -126,8 +126,8 @@ func (m *Membership) tryRestore(candidates []nodeinfo.Info) error {
 		return nil
 	}
 
-	m.setProblem("restoring the backup: taking the bucket, and writing the first base of the new cluster")
-	if err := m.options.Restorer.Commit(m.ctx); err != nil {
+	m.reportRestore("restoring the backup: taking the bucket")
+	if err := m.options.Restorer.Commit(m.ctx, m.reportRestore); err != nil {
 		return err
 	}
 	m.log.Info("became a member of a cluster", zap.String("cluster", m.options.Store.Cluster().ID))
@@ -150,12 +150,14 @@ func (m *Membership) prepareRestore() error {
 		}
 	})
 
-	err := m.options.Restorer.Prepare(ctx, func(text string) { m.setProblem("%s", text) })
+	err := m.options.Restorer.Prepare(ctx, m.reportRestore)
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
 	return err
 }
+
+func (m *Membership) reportRestore(text string) { m.setProblem("%s", text) }
 
 var errMemberFound = errors.New("another node may have newer data")
 

@@ -70,15 +70,7 @@ func (r *Restorer) Prepare(ctx context.Context, report func(string)) (err error)
 		return err
 	}
 
-	var step string
-	var reported time.Time
-	c, err := ReadCatalogFor(ctx, r.options.Bucket, func(p Progress) {
-		if p.Step != step || time.Since(reported) >= reportInterval {
-			step = p.Step
-			reported = time.Now()
-			report("restoring the backup: " + p.String())
-		}
-	}, never)
+	c, err := ReadCatalogFor(ctx, r.options.Bucket, reportProgress(report), never)
 	if err != nil {
 		return err
 	}
@@ -89,6 +81,19 @@ func (r *Restorer) Prepare(ctx context.Context, report func(string)) (err error)
 		}
 	}
 	return err
+}
+
+// reportProgress reports each new step, and its progress from time to time.
+func reportProgress(report func(string)) ProgressFunc {
+	var step string
+	var reported time.Time
+	return func(p Progress) {
+		if p.Step != step || time.Since(reported) >= reportInterval {
+			step = p.Step
+			reported = time.Now()
+			report("restoring the backup: " + p.String())
+		}
+	}
 }
 
 // awaitLease sets r.ended. It waits for as long as the owner renews its lease.
@@ -235,13 +240,13 @@ func (r *Restorer) openState() (*store.FSM, error) {
 
 // Commit takes the lease, writes the first base, and only then gives the
 // prepared state to raft.
-func (r *Restorer) Commit(ctx context.Context) error {
+func (r *Restorer) Commit(ctx context.Context, report func(string)) error {
 	o := r.options
 	result := r.result
 	if err := fencing.Take(ctx, o.Bucket, result.NewClusterID, r.ended); err != nil {
 		return explain(err)
 	}
-	if err := r.writeFirstBase(ctx); err != nil {
+	if err := r.writeFirstBase(ctx, reportProgress(report)); err != nil {
 		return explain(err)
 	}
 
@@ -261,12 +266,12 @@ func (r *Restorer) Commit(ctx context.Context) error {
 	return nil
 }
 
-func (r *Restorer) writeFirstBase(ctx context.Context) error {
+func (r *Restorer) writeFirstBase(ctx context.Context, progress ProgressFunc) error {
 	f, err := r.openState()
 	if err != nil {
 		return err
 	}
-	return errors.Join(WriteFirstBase(ctx, r.options.Bucket, f, nil), f.Close())
+	return errors.Join(WriteFirstBase(ctx, r.options.Bucket, f, progress), f.Close())
 }
 
 // Discard removes a prepared state that was not committed.
