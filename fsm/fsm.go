@@ -147,9 +147,10 @@ type Options struct {
 	BackupKeys backupkey.Ring
 
 	// testknobs.Knobs describes the fields of this group, which are optional.
-	WallClock     func() time.Time
-	LogBytes      uint64
-	PrivateBucket bool
+	WallClock        func() time.Time
+	LogBytes         uint64
+	PrivateBucket    bool
+	ShortcutInterval time.Duration
 }
 
 // Machine is the replicated state machine of a node. Package rpc serves clients
@@ -241,6 +242,8 @@ func NewMachine(o Options) *Machine {
 		BeforeBase:  jobs.Cleanup.PrepareBackup,
 		LowDisk:     jobs.Disk.Low,
 		KeySince:    keys.Since,
+
+		ShortcutInterval: o.ShortcutInterval,
 	})
 	raft.RetainLog(uploader.Hold)
 	fenced.ReportBackup(uploader.Progress)

@@ -552,7 +552,10 @@ func TestOneProcess_SinkGaps(t *testing.T) {
 func TestOneProcess_Random(t *testing.T) {
 	heavy.Only(t)
 	randomized.Run(t, randomized.Seeds{Count: heavy.Choose(2, 50)}, func(t *testing.T, seed uint64) {
-		withOneProcess(t, func(_ *testing.T, p *oneProcess) { deployRandomly(p, seed) }, chattest.OnDisk())
+		shortcuts := chattest.WithOptions(func(_ int, o *chat.Options) {
+			o.Test.ShortcutInterval = time.Duration(seed%2) * earlyShortcuts
+		})
+		withOneProcess(t, func(_ *testing.T, p *oneProcess) { deployRandomly(p, seed) }, chattest.OnDisk(), shortcuts)
 	})
 }
 

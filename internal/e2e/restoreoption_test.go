@@ -32,8 +32,12 @@ func startRestoring(t *testing.T, nodes int, b *buckettest.Memory) *chattest.Clu
 		o.Bucket = b
 		o.BackupWindow = time.Hour
 		o.Restore = true
+		o.Test.ShortcutInterval = earlyShortcuts
 	}))
 }
+
+// earlyShortcuts is an interval after which a few changes cause another base.
+const earlyShortcuts = 2 * time.Second
 
 // sendBackedUp sends a note of alice, and waits until the backup has it.
 func sendBackedUp(t *testing.T, c *chattest.Cluster, alice *client.Client, text string) {

@@ -38,6 +38,8 @@ type fakeCluster struct {
 
 	// onProposal replaces each proposal, unless it is nil.
 	onProposal func() error
+	// shortcutInterval is an option of the nodes that start from now on.
+	shortcutInterval time.Duration
 
 	mu       sync.Mutex // guards the fields below
 	nodes    []*fakeNode
@@ -100,6 +102,8 @@ func (c *fakeCluster) startNode() *fakeNode {
 		BeforeBase: func(context.Context) {},
 		LowDisk:    n.lowDisk,
 		KeySince:   func() uint64 { return 0 },
+
+		ShortcutInterval: c.shortcutInterval,
 	})
 
 	ctx, cancel := context.WithCancel(context.Background())

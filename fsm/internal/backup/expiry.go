@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"math"
 	"slices"
@@ -18,27 +19,25 @@ import (
 const parallelDeletes = 16
 
 // expire deletes the objects that no time in the window needs, also those of
-// earlier clusters. A new leader leaves them for a later pass.
-func (k *keeper) expire(ctx context.Context) error {
+// earlier clusters. A new leader leaves them for a later pass. own has the bases
+// of this cluster, and expire returns those that may be left.
+func (k *keeper) expire(ctx context.Context, own []Base) (left []Base, err error) {
 	w, err := k.agreeOnWindow(ctx)
-	if err != nil {
-		return err
-	}
-	if w.Duration != k.Window || !k.Bucket.MayDelete() {
-		return nil
+	if err != nil || w.Duration != k.Window || !k.Bucket.MayDelete() {
+		return own, err
 	}
 
-	ids, all, err := listAllBases(ctx, k.Bucket)
+	ids, all, err := listAllBases(ctx, k.Bucket, map[string][]Base{k.clusterID: own})
 	if err != nil {
-		return err
+		return own, err
 	}
 	// This proves that nobody is writing one of the listed bases.
 	if err := k.confirmLeadership(ctx); err != nil {
-		return err
+		return own, err
 	}
 	now, err := k.Replica.ExpiryTime(ctx)
 	if err != nil {
-		return err
+		return own, err
 	}
 
 	record := &k.reader.record
@@ -46,6 +45,8 @@ func (k *keeper) expire(ctx context.Context) error {
 		return !slices.ContainsFunc(all, func(s Base) bool { return s.doneKey() == key })
 	})
 
+	left = slices.Clone(own)
+	sliceEnd := k.endOfSlice()
 	for _, id := range ids {
 		p := k.planExpiry(all, id, now)
 		if id == k.clusterID {
@@ -62,24 +63,28 @@ func (k *keeper) expire(ctx context.Context) error {
 				err = DeleteBase(ctx, k.Bucket, s)
 			}
 			if err != nil {
-				return err
+				return left, err
 			}
+			left = slices.DeleteFunc(left, func(other Base) bool { return other == s })
 			k.Logger.Info("deleted a base", zap.String("base", s.Prefix()), zap.Bool("complete", s.Done))
 		}
 
-		if err := k.deleteLog(ctx, id, p.lastExpired); err != nil {
-			return err
+		if err := k.continueLater(k.deleteLog(ctx, id, p.lastExpired, sliceEnd)); err != nil {
+			return left, err
 		}
 	}
-	return nil
+	return left, nil
 }
 
 // listAllBases returns the clusters that have objects, and all their bases.
-func listAllBases(ctx context.Context, b bucket.Bucket) (ids []string, all []Base, err error) {
+// known has the bases of the clusters that need no further listing.
+func listAllBases(ctx context.Context, b bucket.Bucket, known map[string][]Base) (ids []string, all []Base, err error) {
 	ids, err = ListClusters(ctx, b)
 	for i := 0; i < len(ids) && err == nil; i++ {
-		var bases []Base
-		bases, err = ListBases(ctx, b, ids[i])
+		bases, isKnown := known[ids[i]]
+		if !isKnown {
+			bases, err = ListBases(ctx, b, ids[i])
+		}
 		all = append(all, bases...)
 	}
 	return ids, all, err
@@ -92,9 +97,9 @@ type expiryPlan struct {
 }
 
 // planExpiry keeps the newest base that is older than the window and has been
-// read back, and all that follows it. all has the bases of all clusters. The
-// backup of a former owner ends where such a base of another cluster follows
-// it.
+// read back, and all that follows it except for replaced shortcuts. all has the
+// bases of all clusters. The backup of a former owner ends where such a base of
+// another cluster follows it.
 func (k *keeper) planExpiry(all []Base, clusterID string, now time.Time) (p expiryPlan) {
 	bases := slices.DeleteFunc(slices.Clone(all), func(s Base) bool { return s.ClusterID != clusterID })
 	isOld := func(s Base) bool {
@@ -121,12 +126,18 @@ func (k *keeper) planExpiry(all []Base, clusterID string, now time.Time) (p expi
 			break
 		}
 	}
+
+	if clusterID == k.clusterID {
+		replaced := k.expiredShortcuts(p.kept)
+		p.kept = slices.DeleteFunc(p.kept, func(s Base) bool { return slices.Contains(replaced, s) })
+	}
 	p.expired = slices.DeleteFunc(bases, func(s Base) bool { return slices.Contains(p.kept, s) })
 	return p
 }
 
 // deleteLog deletes the log objects of a cluster that have no entry after last.
-func (k *keeper) deleteLog(ctx context.Context, clusterID string, last uint64) error {
+// It fails with errSliceEnded if some are left at sliceEnd, unless that is zero.
+func (k *keeper) deleteLog(ctx context.Context, clusterID string, last uint64, sliceEnd time.Time) error {
 	if last == 0 {
 		return nil
 	}
@@ -134,6 +145,7 @@ func (k *keeper) deleteLog(ctx context.Context, clusterID string, last uint64) e
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
 	var deletes sync.WaitGroup
+	var unfinished error
 	slots := make(chan struct{}, parallelDeletes)
 	for o, err := range ListLog(ctx, k.Bucket, clusterID, 0) {
 		if err != nil {
@@ -149,8 +161,13 @@ func (k *keeper) deleteLog(ctx context.Context, clusterID string, last uint64) e
 				fail(err)
 			}
 		})
+
+		if !sliceEnd.IsZero() && time.Now().After(sliceEnd) {
+			unfinished = errSliceEnded
+			break
+		}
 	}
 
 	deletes.Wait()
-	return context.Cause(ctx)
+	return cmp.Or(context.Cause(ctx), unfinished)
 }

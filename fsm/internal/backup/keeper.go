@@ -39,6 +39,11 @@ const (
 	// expire.
 	firstRepairBackoff = time.Minute
 
+	// To read back or to delete a million objects takes hours, in which a
+	// shortcut may become due. So each of these tasks stops after a slice of the
+	// shortcut interval, and the next pass continues it.
+	slicesPerInterval = 10
+
 	// recordAttempts is the number of attempts to read the readRecord.
 	recordAttempts = 5
 
@@ -65,8 +70,16 @@ type keeper struct {
 	readFails bool    // the last pass could not read the backup back
 	// recordReads counts the attempts to read the record for the next reader.
 	recordReads int
-	// hasNewBase is true if the last pass has written a base.
-	hasNewBase bool
+	// hasMore is true if the last pass has left work for the next one.
+	hasMore bool
+	// inherited is the index of the newest base when the reader began. A listing
+	// has shown that the log leads from the anchor to the entry listedUntil.
+	inherited, listedUntil uint64
+
+	// No shortcut begins before nextShortcut. lastBaseErr is the result of the
+	// last attempt to write a base.
+	nextShortcut time.Time
+	lastBaseErr  error
 
 	// No base replaces a corrupt one before nextRepair.
 	nextRepair    time.Time
@@ -98,7 +111,7 @@ func (k *keeper) run(ctx context.Context) {
 	k.progress.update(reset) // the former leader may have been writing a base
 	defer k.progress.update(reset)
 
-	interval := PassInterval(k.Window)
+	interval := min(PassInterval(k.Window), k.ShortcutInterval)
 	var last, next time.Time
 	var mayDelete bool
 	for pause := firstBackoff; wait.Sleep(ctx, pollInterval); {
@@ -115,7 +128,7 @@ func (k *keeper) run(ctx context.Context) {
 			mayDelete = !mayDelete
 			next = time.Time{}
 		}
-		isUrgent := s.baseErr == nil && (s.needsBase || k.hasNewBase)
+		isUrgent := s.baseErr == nil && (s.needsBase || k.hasMore)
 		isLastChance := s.needsBase && k.progress.draining.Load() && time.Since(last) >= firstBackoff
 		if time.Now().Before(next) && !isUrgent && !isLastChance {
 			continue
@@ -164,7 +177,7 @@ func (k *keeper) recordPass(err error) {
 }
 
 func (k *keeper) pass(ctx context.Context) error {
-	k.hasNewBase = false
+	k.hasMore = false
 	if err := k.Bucket.Check(ctx); errors.Is(err, chaterr.ErrNoBucket) {
 		k.progress.update((*progressState).disown)
 		return nil
@@ -187,6 +200,8 @@ func (k *keeper) pass(ctx context.Context) error {
 		}
 		k.reader = r
 		k.recordReads = 0
+		k.inherited = newest.Index
+		k.listedUntil = 0
 	}
 
 	k.reportOldest(bases)
@@ -196,15 +211,37 @@ func (k *keeper) pass(ctx context.Context) error {
 
 	// Expiry comes first, because a full bucket rejects the base. But a bucket
 	// that rejects deletions must still get its bases.
-	expireErr := k.expire(ctx)
+	bases, expireErr := k.expire(ctx, bases)
+
 	var baseErr, filesErr error
-	if k.isBaseDue(newest) {
-		baseErr = k.writeBase(ctx)
+	switch {
+	case k.isBaseDue(newest):
+		baseErr = k.writeBase(ctx, false)
+	case readErr == nil && k.isShortcutDue(bases):
+		baseErr = k.writeShortcut(ctx)
 	}
+
 	if readErr == nil {
-		filesErr = k.reader.checkFiles(ctx)
+		filesErr = k.continueLater(k.reader.checkFiles(ctx, k.endOfSlice()))
 	}
 	return cmp.Or(readErr, baseErr, expireErr, filesErr)
+}
+
+// errSliceEnded means that a task has stopped to let the rest of its pass run.
+var errSliceEnded = errors.New("the task continues in the next pass")
+
+// endOfSlice returns when a long task that begins now must stop.
+func (k *keeper) endOfSlice() time.Time {
+	return time.Now().Add(k.ShortcutInterval / slicesPerInterval)
+}
+
+// continueLater turns errSliceEnded into another pass, and returns other errors.
+func (k *keeper) continueLater(err error) error {
+	if errors.Is(err, errSliceEnded) {
+		k.hasMore = true
+		return nil
+	}
+	return err
 }
 
 // readBack requires a new base if the newest one and the log after it do not
@@ -216,8 +253,8 @@ func (k *keeper) readBack(ctx context.Context, bases []Base) (err error) {
 	newest := newestBase(bases)
 	last := k.reader.record.Base
 	isOwn := strings.HasPrefix(last, basePrefix(k.clusterID))
-	isMissing := last > newest.Prefix() &&
-		!slices.ContainsFunc(bases, func(s Base) bool { return s.Done && s.Prefix() == last })
+	isListed := slices.ContainsFunc(bases, func(s Base) bool { return s.Done && s.Prefix() == last })
+	isMissing := last > newest.Prefix() && !isListed
 	switch {
 	case k.progress.get().needsBase:
 		return nil
@@ -227,17 +264,20 @@ func (k *keeper) readBack(ctx context.Context, bases []Base) (err error) {
 		k.progress.update((*progressState).requireBase)
 		return nil
 	default:
-		err = k.reader.readIfDue(ctx, newest, k.Window)
+		if isOwn && !isListed {
+			k.Logger.Warn("a base is gone from the bucket; check that no lifecycle rule deletes objects", zap.String("base", last))
+		}
+		err = k.readBases(ctx, bases)
+	}
+	if errors.Is(err, errSliceEnded) {
+		return k.continueLater(err)
 	}
 	if err == nil && !k.progress.get().readBack.IsZero() {
 		k.repairBackoff = 0
 		k.nextRepair = time.Time{}
 	}
 
-	// A node that lacks the key of its cluster fails the check. If it has that
-	// key, an object that needs another one is not from this cluster.
-	isForeign := errors.Is(err, chaterr.ErrBackupKey) && k.Bucket.Check(ctx) == nil
-	if !errors.Is(err, chaterr.ErrCorrupt) && !isForeign {
+	if !k.isCorruption(ctx, err) {
 		return err
 	}
 
@@ -254,13 +294,52 @@ func (k *keeper) readBack(ctx context.Context, bases []Base) (err error) {
 	return nil
 }
 
+// readBases reads back a new shortcut, and then the anchor and the log after it.
+// If these do not lead to the present, the next shortcut becomes the anchor.
+func (k *keeper) readBases(ctx context.Context, bases []Base) error {
+	anchor, shortcuts := k.findAnchor(bases)
+	if len(shortcuts) > 0 {
+		if err := k.reader.readShortcut(ctx, newestBase(shortcuts)); err != nil {
+			return err
+		}
+	}
+
+	for _, next := range shortcuts {
+		err := k.reader.readIfDue(ctx, anchor, k.Window, k.endOfSlice())
+		switch {
+		case errors.Is(err, errSliceEnded):
+			return cmp.Or(k.listInheritedLog(ctx), err)
+		case !k.isCorruption(ctx, err), errors.Is(err, errForeignEntries), errors.Is(err, errLogChanged):
+			return err
+		}
+
+		k.Logger.Warn("a base does not lead to the present; keeping the next base, too",
+			zap.String("base", anchor.Prefix()), zap.String("next", next.Prefix()), zap.Error(err))
+		anchor = next
+	}
+	return k.reader.readIfDue(ctx, anchor, k.Window, k.endOfSlice())
+}
+
+// isCorruption reports whether an error of the read-back is that of an object.
+func (k *keeper) isCorruption(ctx context.Context, err error) bool {
+	// A node that lacks the key of its cluster fails the check. If it has that
+	// key, an object that needs another one is not from this cluster.
+	isForeign := errors.Is(err, chaterr.ErrBackupKey) && k.Bucket.Check(ctx) == nil
+	return isForeign || errors.Is(err, chaterr.ErrCorrupt)
+}
+
 // isBaseDue reports whether a base is needed, or the newest one is old. A base
 // that the bucket does not list is a case for readBack.
 func (k *keeper) isBaseDue(newest Base) bool {
+	return k.progress.get().needsBase || (newest.Done && k.isOld(newest) && k.Replica.Applied() > newest.Index)
+}
+
+// isOld reports whether a later base must take the place of an anchor.
+func (k *keeper) isOld(s Base) bool { return k.age(s) >= k.Window-k.Window/reserveDivisor }
+
+func (k *keeper) age(s Base) time.Duration {
 	_, now := k.Replica.Clock()
-	// The base may be from a clock that was far ahead.
-	isOld := now.Sub(newest.Start).Abs() >= k.Window-k.Window/reserveDivisor
-	return k.progress.get().needsBase || (newest.Done && isOld && k.Replica.Applied() > newest.Index)
+	return now.Sub(s.Start).Abs() // the base may be from a clock that was far ahead
 }
 
 // reportOldest updates the oldest time in the status.
@@ -273,10 +352,13 @@ func (k *keeper) reportOldest(bases []Base) {
 	k.progress.update(func(s *progressState) { s.oldest = oldest })
 }
 
-// writeBase stores a copy of the present state.
-func (k *keeper) writeBase(ctx context.Context) error {
+// writeBase stores a copy of the present state, as the new anchor or as a
+// shortcut.
+func (k *keeper) writeBase(ctx context.Context, isShortcut bool) (err error) {
 	start := time.Now()
-	breaks := k.progress.get().breaks
+	defer func() { k.rest(time.Since(start), err) }()
+
+	before := k.progress.get()
 	if err := k.confirmLeadership(ctx); err != nil {
 		return err
 	}
@@ -312,10 +394,12 @@ func (k *keeper) writeBase(ctx context.Context) error {
 		if s.readBack.IsZero() {
 			k.reader.record.Time = time.Time{}
 		}
-		s.needsBase = s.needsBase && s.breaks != breaks
+		s.needsBase = s.needsBase && s.breaks != before.breaks
 	})
-	k.hasNewBase = true
-	k.reader.begin(base)
+	k.hasMore = true
+	if !isShortcut || before.needsBase {
+		k.reader.begin(base)
+	}
 	k.Logger.Info("wrote a base",
 		zap.Uint64("entry", base.Index), zap.Int64("bytes", base.Size), zap.Duration("took", time.Since(start)))
 	return nil

@@ -53,6 +53,10 @@ const (
 // has not committed. A new base does not change that.
 var errForeignEntries = errors.New("it has entries that the cluster has not committed")
 
+// errLogChanged means that an object was replaced together with its checksum.
+// The read-back cannot tell which one, so only a new base is safe.
+var errLogChanged = errors.New("has changed since the last read-back")
+
 // readRecord says what the leaders have read back, and where they continue. It
 // is in the bucket, because an idle cluster must not write to its log. Its loss
 // only repeats a read-back, and delays expiry.
@@ -117,6 +121,9 @@ type reader struct {
 
 	checkpointInterval time.Duration
 	nextCheckpoint     time.Time
+
+	// sliceEnd is when the current task must stop with errSliceEnded.
+	sliceEnd time.Time
 }
 
 // newReader returns a reader that continues the work of the former leaders. If
@@ -133,7 +140,8 @@ func newReader(ctx context.Context, o Options, p *progress, newest Base) (*reade
 
 	// The former leader may have been unable to store what it had found.
 	s := p.get()
-	if s.readBack.IsZero() && (s.failure != "" || r.record.Base != newest.Prefix()) {
+	knowsNewest := r.record.Base == newest.Prefix() || r.record.isGood(newest)
+	if s.readBack.IsZero() && (s.failure != "" || !knowsNewest) {
 		r.record.Time = time.Time{}
 	}
 	return r, nil
@@ -167,10 +175,34 @@ func (r *reader) nextRead(window time.Duration) time.Duration {
 	return rest - now.Sub(r.record.Time).Abs() // the clock may have been far ahead
 }
 
-// readIfDue begins or continues a read-back of the newest base, if one is due.
+// readShortcut reads a shortcut, unless a leader has done so. Once is enough,
+// because a restore can fall back on the anchor.
+func (r *reader) readShortcut(ctx context.Context, s Base) error {
+	if r.record.isGood(s) {
+		return nil
+	}
+
+	for i := range s.parts() {
+		part, err := readPart(ctx, r.Bucket, s, i)
+		if err != nil || r.progress.get().needsBase {
+			return err
+		}
+		if !wait.Sleep(ctx, objectPause(len(part))) {
+			return context.Cause(ctx)
+		}
+	}
+
+	r.record.setGood(s, true)
+	r.publish() // ends the failure of earlier attempts
+	r.save(ctx)
+	return nil
+}
+
+// readIfDue begins or continues a read-back of the anchor, if one is due.
 // A new leader reads at least the objects that no leader has read. The error
 // wraps [chaterr.ErrCorrupt] if the present cannot be restored from this base.
-func (r *reader) readIfDue(ctx context.Context, s Base, window time.Duration) error {
+func (r *reader) readIfDue(ctx context.Context, s Base, window time.Duration, sliceEnd time.Time) error {
+	r.sliceEnd = sliceEnd
 	rec := &r.record
 	switch {
 	case rec.Base != s.Prefix():
@@ -293,7 +325,7 @@ func (r *reader) checkEntries(ctx context.Context, o LogObject, entries []*raft.
 
 		digest.add(e)
 		if digest.Entry == known.Entry && digest != known {
-			return newCorruption(o.Key(), "or an earlier one has changed since the last read-back")
+			return fmt.Errorf("%w: object %s or an earlier one %w", chaterr.ErrCorrupt, o.Key(), errLogChanged)
 		}
 
 		if e.Index <= known.Entry {
@@ -314,7 +346,8 @@ func (r *reader) checkEntries(ctx context.Context, o LogObject, entries []*raft.
 
 // checkFiles completes the check of the files that follows a read-back. No base
 // repairs a file, so a bad one is no error.
-func (r *reader) checkFiles(ctx context.Context) error {
+func (r *reader) checkFiles(ctx context.Context, sliceEnd time.Time) error {
+	r.sliceEnd = sliceEnd
 	rec := &r.record
 	if !rec.Done || rec.Files == nil {
 		return nil
@@ -340,7 +373,7 @@ func objectPause(size int) time.Duration { return pausePerObject + pausePerMiB*t
 
 // pause limits the rate, and stores the record from time to time, so that a
 // read-back ends although its leaders do not last. It fails if a base is
-// needed, which is more urgent.
+// needed, which is more urgent, and at the end of the slice.
 func (r *reader) pause(ctx context.Context, d time.Duration) error {
 	if !r.record.Done || r.record.Files != nil {
 		r.record.Pauses += d
@@ -357,6 +390,9 @@ func (r *reader) pause(ctx context.Context, d time.Duration) error {
 		return errBaseFirst
 	}
 	wait.Sleep(ctx, d)
+	if time.Now().After(r.sliceEnd) {
+		return errSliceEnded
+	}
 	return context.Cause(ctx)
 }
 

@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -76,7 +77,7 @@ type OwnedBucket interface {
 	IsAlone() bool
 }
 
-// Options configure an [Uploader]. All fields are required.
+// Options configure an [Uploader]. All fields but the last are required.
 type Options struct {
 	// FirstWindow becomes the window of a cluster that has never had one. It
 	// may be 0.
@@ -96,6 +97,9 @@ type Options struct {
 	KeySince func() uint64
 	// LowDisk reports whether the node has little free disk space.
 	LowDisk func() bool
+
+	// ShortcutInterval is 0, except in tests; see defaultShortcutInterval.
+	ShortcutInterval time.Duration
 }
 
 // Uploader keeps the continuous backup of a cluster up to date. Each node has
@@ -118,6 +122,7 @@ type Uploader struct {
 
 // NewUploader returns an Uploader that does nothing before [Uploader.Start].
 func NewUploader(o Options) *Uploader {
+	o.ShortcutInterval = cmp.Or(o.ShortcutInterval, defaultShortcutInterval)
 	isFirst := o.State.BackupWindow().Revision == 0
 	return &Uploader{options: o, progress: &progress{completeAt: time.Now()}, isFirst: isFirst}
 }
@@ -352,7 +357,7 @@ func (u *Uploader) findDelay() []cluster.Finding {
 	if status.Age < maxAge && s.baseErr != nil && time.Since(s.baseErrSince) >= maxFailure {
 		return []cluster.Finding{finding.Warning(cluster.BackupBehind, "",
 			fmt.Sprintf("the leader cannot write a base or delete old objects, "+
-				"so the continuous backup grows and keeps deleted text: %.500v", s.baseErr),
+				"so the continuous backup grows, takes longer to restore, or keeps deleted text: %.500v", s.baseErr),
 			"check the free disk space of the leader, and that the bucket allows deletions")}
 	}
 	if status.Age < maxAge || u.options.Replica.Leader() == "" {

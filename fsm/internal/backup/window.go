@@ -168,7 +168,7 @@ func (k *keeper) readWindow(ctx context.Context) (stored storedWindow, _ error) 
 		return stored, nil
 	}
 
-	_, all, err := listAllBases(ctx, k.Bucket)
+	_, all, err := listAllBases(ctx, k.Bucket, nil)
 	_, now := k.Replica.Clock()
 	stored = storedWindow{}
 	for _, base := range all {
@@ -214,7 +214,7 @@ func (k *keeper) deleteBackup(ctx context.Context) (done bool, _ error) {
 		return false, k.Bucket.Check(ctx)
 	}
 
-	ids, all, err := listAllBases(ctx, k.Bucket)
+	ids, all, err := listAllBases(ctx, k.Bucket, nil)
 	if err != nil {
 		return false, err
 	}
@@ -232,7 +232,7 @@ func (k *keeper) deleteBackup(ctx context.Context) (done bool, _ error) {
 		}
 	}
 	for _, id := range ids {
-		if err := k.deleteLog(ctx, id, math.MaxUint64); err != nil {
+		if err := k.deleteLog(ctx, id, math.MaxUint64, time.Time{}); err != nil {
 			return false, err
 		}
 	}

@@ -36,6 +36,10 @@ type Knobs struct {
 	// and keep as many behind the snapshot.
 	LogBytes uint64
 
+	// ShortcutInterval replaces the 100 minutes after which a busy cluster adds
+	// a base to its continuous backup.
+	ShortcutInterval time.Duration
+
 	// PrivateBucket says that no other new cluster has the node's bucket, which
 	// saves the two seconds that a claim takes.
 	PrivateBucket bool

@@ -23,6 +23,7 @@ func (s *simulation) setBackup(o *chat.Options) {
 	if s.bucket != nil {
 		o.Bucket = s.bucket
 		o.BackupWindow = backupWindow
+		o.Test.ShortcutInterval = backupWindow / 10
 	}
 }
 

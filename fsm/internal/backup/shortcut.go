@@ -1,0 +1,152 @@
+package backup
+
+import (
+	"context"
+	"slices"
+	"time"
+)
+
+// A restore downloads each log object after its base, and a busy cluster stores
+// 140,000 of them a day. So such a cluster writes further bases, which only
+// serve to make a restore fast. DESIGN.md calls them shortcuts, and calls the
+// other bases anchors. Both look the same in the bucket.
+
+const (
+	// defaultShortcutInterval is the shortest time between a base and the next
+	// shortcut. A busy cluster stores 10,000 log objects in that time, which
+	// take ten seconds to restore.
+	defaultShortcutInterval = 100 * time.Minute
+
+	// A restore needs about a millisecond for a log object, however small it is,
+	// and as long for applying entriesPerObject entries. A shortcut may cost
+	// baseBytesPerObject for each such millisecond that it saves.
+	entriesPerObject   = 10
+	baseBytesPerObject = 16 << 10
+
+	// After a base, the keeper waits baseRestFactor times as long as that base
+	// took before it begins a shortcut.
+	baseRestFactor = 4
+
+	// maxBases is the most bases that a cluster without faults has in its
+	// bucket: four anchors and two shortcuts.
+	maxBases = 6
+)
+
+// findAnchor returns the base that the keeper reads back, or the zero value.
+// The complete bases after it are the shortcuts.
+//
+// The anchor moves on when a cluster without shortcuts would write its next
+// base. If in doubt, findAnchor chooses a later base, because that only keeps
+// more bases.
+func (k *keeper) findAnchor(bases []Base) (anchor Base, shortcuts []Base) {
+	complete := completeBases(bases)
+	first := slices.IndexFunc(complete, func(s Base) bool { return s.Prefix() == k.reader.record.Base })
+	if first < 0 {
+		return newestBase(bases), nil
+	}
+
+	anchor, shortcuts = complete[first], complete[first+1:]
+	for len(shortcuts) > 0 && (k.isOld(anchor) || anchor.Index < k.KeySince()) {
+		anchor, shortcuts = shortcuts[0], shortcuts[1:]
+	}
+	return anchor, shortcuts
+}
+
+// isShortcutDue reports whether the log after the newest base takes long enough
+// to restore to be worth another base.
+func (k *keeper) isShortcutDue(bases []Base) bool {
+	newest := newestBase(bases)
+	applied := k.Replica.Applied()
+	if !newest.Done || applied <= newest.Index || k.age(newest) < k.ShortcutInterval {
+		return false
+	}
+
+	// If the bucket rejects deletions, shortcuts must not fill it.
+	_, shortcuts := k.findAnchor(bases)
+	unfinished := len(bases) - len(completeBases(bases))
+	if len(shortcuts)+unfinished > 1 && len(bases) >= maxBases {
+		return false
+	}
+
+	// An upper bound of the objects needs neither a listing nor a counter, so it
+	// is the same for each leader.
+	entries := int64(applied - newest.Index)
+	objects := min(entries, int64(k.age(newest)/uploadInterval))
+	cost := objects + entries/entriesPerObject
+	return cost >= max(int64(k.ShortcutInterval/uploadInterval), newest.Size/baseBytesPerObject)
+}
+
+// writeShortcut stores a shortcut, unless the keeper must still rest. The error
+// of the last attempt lasts until the next one, so that it causes a finding.
+func (k *keeper) writeShortcut(ctx context.Context) error {
+	if time.Now().Before(k.nextShortcut) {
+		return k.lastBaseErr
+	}
+	return k.writeBase(ctx, true)
+}
+
+// rest delays the next shortcut after an attempt to write a base. The backup
+// works without shortcuts, so slow or failing ones must not keep the leader
+// busy. While they fail, the pause doubles up to an hour.
+func (k *keeper) rest(took time.Duration, err error) {
+	pause := baseRestFactor * took
+	if s := k.progress.get(); err != nil && s.baseErr != nil {
+		pause = max(pause, min(time.Since(s.baseErrSince), maxPassInterval))
+	}
+	k.nextShortcut = time.Now().Add(pause)
+	k.lastBaseErr = err
+}
+
+// expiredShortcuts returns the shortcuts that a later one has replaced. The
+// replacement must have the age of the interval, so that a restore to just
+// before a recent mistake is fast, too.
+//
+// No time may be lost, so the log must lead from the anchor past an expired
+// shortcut. That is so for the keeper's own shortcuts. An inherited base may be
+// the first one after a gap, so the log must have been checked up to it.
+func (k *keeper) expiredShortcuts(bases []Base) (expired []Base) {
+	record := &k.reader.record
+	anchor, shortcuts := k.findAnchor(bases)
+	if record.Base != anchor.Prefix() || !record.isGood(anchor) {
+		return nil
+	}
+
+	checked, inherited := k.checkedUntil(), k.inheritedUntil()
+	replaces := func(s Base) bool { return record.isGood(s) && k.age(s) >= k.ShortcutInterval }
+	for i, s := range shortcuts {
+		isRedundant := s.Index > inherited || s.Index <= checked
+		if isRedundant && slices.ContainsFunc(shortcuts[i+1:], replaces) {
+			expired = append(expired, s)
+		}
+	}
+	return expired
+}
+
+// inheritedUntil returns the entry after which this keeper has written all
+// bases, and its node has continued the log without a gap.
+func (k *keeper) inheritedUntil() uint64 { return max(k.inherited, k.progress.get().resumedAt) }
+
+// checkedUntil returns the entry to which the log is known to lead from the
+// anchor.
+func (k *keeper) checkedUntil() uint64 {
+	return max(k.reader.record.Log.Entry, k.reader.record.Known.Entry, k.listedUntil)
+}
+
+// listInheritedLog checks by the keys alone that the log leads to the inherited
+// shortcuts. A long read-back would reach them only after hours, and they would
+// meanwhile take the place of new ones.
+func (k *keeper) listInheritedLog(ctx context.Context) error {
+	from, until := k.checkedUntil(), k.inheritedUntil()
+	if from >= until {
+		return nil
+	}
+
+	h := NewHistory(k.Bucket, k.clusterID, nil)
+	if err := h.ListLog(ctx, from, func(int) bool { return h.LastEntry < until }); err != nil {
+		return err
+	}
+	for o := range h.LogAfter(from) {
+		k.listedUntil = o.Last
+	}
+	return nil
+}
