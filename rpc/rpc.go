@@ -122,6 +122,7 @@ func NewServer(o Options) *Server {
 		Machine:            m,
 		Membership:         o.Membership,
 		Peers:              o.Peers,
+		Heartbeat:          o.Heartbeat,
 		StallTimeout:       o.StallTimeout,
 		Closed:             ctx.Done(),
 		Logger:             o.Logger,

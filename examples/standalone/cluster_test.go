@@ -232,7 +232,7 @@ func TestTools_Cluster(t *testing.T) {
 	c.want("the cluster accepts no messages", "status")
 	for _, args := range []string{"members", "remove one", "remove one --yes", "change one", "keep one", "transfer", "transfer two"} {
 		out, err := c.run(strings.Fields(args)...)
-		if err == nil || !strings.Contains(err.Error(), "the command status shows which nodes to start") {
+		if err == nil || !strings.Contains(err.Error(), "the command status shows the next step") {
 			t.Errorf("%s without a quorum: %v\n%s", args, err, out)
 		}
 	}

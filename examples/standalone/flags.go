@@ -123,7 +123,7 @@ func (f *flags) addNodeFlags(s *pflag.FlagSet) {
 		"--host and --port to another address")
 	s.DurationVar(&f.heartbeat, "heartbeat", 0,
 		"replace a leader that is unresponsive for this `time` (default 1s); at least "+
-			"four round trips between the nodes, and the same on all nodes")
+			"four round trips between the nodes and four syncs of a disk, and the same on all nodes")
 	s.StringVar(&f.dataDir, "data-dir", "", "the data `directory` of the node (default ./data/ID); "+
 		"without --id, a directory that keeps the data of the demo cluster")
 	s.StringVar(&f.join, "join", "", "join the cluster of the node with this `address`, host:port or a URL; "+

@@ -115,8 +115,8 @@ const (
 	// are, the cluster rejects new messages, first those of the largest
 	// accounts.
 	LowDisk Code = "LOW_DISK"
-	// SlowDisk means that writes to the raft log take so long that they delay
-	// messages.
+	// SlowDisk means that the disk of a node syncs so slowly that it delays
+	// messages, and may keep the voters from electing a leader.
 	SlowDisk Code = "SLOW_DISK"
 	// DiskHangs means that a disk operation of a node has lasted longer than
 	// DiskTimeout. The node is not ready until the operation ends.

@@ -26,7 +26,7 @@ var explanations = []struct {
 		"check the result with /messages before you try again",
 	},
 	{
-		client.ErrNoLeader, "no node can do this now: the cluster has no quorum, or a restore has replaced it",
+		client.ErrNoLeader, "no node can do this now: the cluster has no leader, or a restore has replaced it",
 		"/status shows its nodes",
 	},
 	{context.DeadlineExceeded, "the cluster did not respond in time", "/status shows its nodes"},

@@ -13,7 +13,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: The chat accepts no messages, or Prometheus reaches no node
-          description: Run "standalone status" to see which nodes to start. If disks are lost, see examples/docs/howto/emergency.md.
+          description: Run "standalone diagnose" before you restart anything. Nodes may be down, or their disks may be slow. If disks are lost, see examples/docs/howto/emergency.md.
       - alert: ChatCriticalProblem
         expr: max by (cluster, namespace, job, code) (chat_findings{severity="critical"}) > 0
         for: 1m

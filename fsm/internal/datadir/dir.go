@@ -6,6 +6,7 @@
 //	raft.db, raft.head, log/  the files of package raftlog, with the lock
 //	fsm/                      the state and the snapshots of package store
 //	restore/                  a second state, while the node restores a backup
+//	probe                     no data; exists only while [Dir.Probe] runs
 //
 // node.json is created last, and each change replaces it with a rename. If it
 // exists without a log, or a log with entries exists without it, the other one
@@ -44,6 +45,8 @@ const (
 	minFreeSpace = 16 << 20
 	// closeTimeout is how long Close waits for the raft log.
 	closeTimeout = 5 * time.Second
+	// probeFile is the file that Probe writes.
+	probeFile = "probe"
 )
 
 // StateDir returns the directory of the state machine in the data directory at
@@ -56,12 +59,13 @@ type Dir struct {
 	fs   *diskfs.Watched // for all files except raft.db
 	log  *raftlog.Log
 
-	onDisk bool   // path is on the disk of the machine
-	place  string // see Place
+	memory *memdisk.Disk // nil unless the disk is in memory
+	onDisk bool          // path is on the disk of the machine
+	place  string        // see Place
 
 	adoptsRestored atomic.Bool // AdoptRestored was called
 
-	closing sync.Mutex // held while the log is saved; guards closed
+	closing sync.Mutex // held while the log is saved, and by Probe; guards closed
 	closed  bool
 
 	// writing is held while node.json is replaced or read, because Windows
@@ -141,7 +145,7 @@ func OpenMemory(disk *memdisk.Disk, nodeID string) (*Dir, error) {
 // Tests use it to inject faults. Only raft.db, which needs a real file, is in
 // at.Dir.
 func OpenAt(at raftlog.Location, nodeID string) (*Dir, error) {
-	d := &Dir{path: at.Path, fs: diskfs.NewWatched(at.FS.FS)}
+	d := &Dir{path: at.Path, fs: diskfs.NewWatched(at.FS.FS), memory: at.Memory}
 	at.FS = diskfs.FS{FS: d.fs}
 
 	id, exists, err := readIdentity(at.FS, at.Path)
@@ -271,6 +275,29 @@ func (d *Dir) Space() (free, total uint64) {
 		return 0, 0
 	}
 	return usage.AvailBytes, usage.TotalBytes
+}
+
+// Probe writes, syncs and removes a small file, so that the caller can measure
+// how long a sync takes. It blocks if the disk hangs.
+//
+// The file contains no data, so Probe ignores errors, and bypasses [Dir.FS],
+// which would stop the node or wait for free space.
+func (d *Dir) Probe() {
+	if d.memory != nil {
+		d.memory.AwaitSync()
+		return
+	}
+
+	d.closing.Lock()
+	defer d.closing.Unlock()
+	if d.closed {
+		return
+	}
+
+	on := diskfs.FS{FS: d.fs.Unwrap()}
+	path := filepath.Join(d.path, probeFile)
+	_ = on.WriteFile(path, []byte{0})
+	_ = on.Remove(path)
 }
 
 // CheckPresent returns an error if another program has deleted, moved or

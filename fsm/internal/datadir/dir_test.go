@@ -351,3 +351,24 @@ func TestAdviseDir_KeepsData(t *testing.T) {
 		assert.Contains(t, fmt.Sprint(err), path+" has the data of a node")
 	}
 }
+
+// TestProbe: a probe removes its file, also the one that a crash has left, and
+// does not touch a directory that is closed.
+func TestProbe(t *testing.T) {
+	path := t.TempDir()
+	probe := filepath.Join(path, probeFile)
+	d, err := Open(path, "a")
+	assert.NoError(t, err)
+
+	assert.NoError(t, os.WriteFile(probe, nil, 0o600))
+	d.Probe()
+	_, err = os.Stat(probe)
+	assert.IsError(t, err, fs.ErrNotExist)
+
+	assert.NoError(t, d.Close())
+	assert.NoError(t, os.WriteFile(probe, nil, 0o600))
+	d.Probe()
+	_, err = os.Stat(probe)
+	assert.NoError(t, err)
+	assert.True(t, IsUnused(path))
+}

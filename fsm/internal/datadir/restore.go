@@ -87,7 +87,7 @@ func (d *Dir) IsRestoredHere() bool {
 // node that has never belonged to a cluster. Nothing is lost with them.
 func IsUnused(path string) bool {
 	isUnknown := func(e fs.DirEntry) bool {
-		known := []string{identityFile, "raft.db", "raft.head", "log", "fsm", restoreDirName}
+		known := []string{identityFile, "raft.db", "raft.head", "log", "fsm", restoreDirName, probeFile}
 		return !slices.Contains(known, strings.TrimSuffix(e.Name(), ".tmp"))
 	}
 	entries, err := os.ReadDir(path)

@@ -134,6 +134,23 @@ func (s memoryStore) StoreLogs(logs []*raft.Log) error {
 	return s.Store.StoreLogs(logs)
 }
 
+func (s memoryStore) Set(key, value []byte) error {
+	s.awaitBoltCommit()
+	return s.Store.Set(key, value)
+}
+
+func (s memoryStore) SetUint64(key []byte, n uint64) error {
+	s.awaitBoltCommit()
+	return s.Store.SetUint64(key, n)
+}
+
+// awaitBoltCommit takes as long as raft-boltdb, which syncs first its data and
+// then its meta page.
+func (s memoryStore) awaitBoltCommit() {
+	s.disk.AwaitSync()
+	s.disk.AwaitSync()
+}
+
 // ExtentAtOpen describes the entries that the log had when it was opened.
 func (l *Log) ExtentAtOpen() Extent {
 	if l.files == nil {

@@ -117,6 +117,32 @@ func TestFailover_SlowDisks(t *testing.T) {
 	})
 }
 
+// TestOnVoteWrite: a subscriber learns how long the term and the vote of an
+// election have taken.
+func TestOnVoteWrite(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const latency = 100 * time.Millisecond
+		var slowWrites atomic.Int64
+		s := prepareSimulation(t, 3, 0, bugs{})
+		s.subscribe = func(r *Replica) {
+			r.OnVoteWrite(func(took time.Duration) {
+				if took >= latency {
+					slowWrites.Add(1)
+				}
+			})
+		}
+		s.run()
+
+		old := s.awaitStableLeader()
+		for _, m := range s.followers() {
+			m.disk.latency.Store(&diskLatency{usual: latency})
+		}
+		old.kill()
+		time.Sleep(5 * time.Second)
+		assert.True(t, slowWrites.Load() >= 4, "want a term and a vote on both voters")
+	})
+}
+
 // TestFailover_Reset: a reset of all connections deposes nobody. With the
 // longest round trip it may, because a new connection takes the whole timeout.
 func TestFailover_Reset(t *testing.T) {

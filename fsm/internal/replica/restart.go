@@ -83,13 +83,14 @@ func (r *Replica) startRaft() error {
 		held := heldLog{LogStore: r.storage, limit: r.logLimit}
 		timed := timedLog{LogStore: held, observe: r.observeLogWrite, start: &r.logWriteStart}
 		logs := wrapped.WrapLogStore(timed, &r.logLimit.size)
+		votes := timedVotes{StableStore: r.storage, observe: r.subscribers.voteWrite}
 		refresh := func() {
 			if r.raft.Load() == run { // otherwise raft is starting
 				r.logLimit.refreshSnapshot(run)
 			}
 		}
 		recent := recentSnapshots{Snapshots: snapshots, refresh: refresh}
-		run.Raft, err = raft.NewRaft(r.raftConfig, wrapped.WrapFSM(r.options.FSM), logs, r.storage, recent, wrapped)
+		run.Raft, err = raft.NewRaft(r.raftConfig, wrapped.WrapFSM(r.options.FSM), logs, votes, recent, wrapped)
 	}()
 
 	select {
@@ -195,7 +196,7 @@ func (r *Replica) stopRaft() error {
 	return nil
 }
 
-// timedLog measures the writes of raft.
+// timedLog measures the writes of log entries.
 type timedLog struct {
 	raft.LogStore
 	observe func(last *raft.Log, took time.Duration)
@@ -210,6 +211,33 @@ func (l timedLog) StoreLogs(logs []*raft.Log) error {
 	err := l.LogStore.StoreLogs(logs)
 	if len(logs) > 0 {
 		l.observe(logs[len(logs)-1], time.Since(start))
+	}
+	return err
+}
+
+// timedVotes measures the writes of the term and the vote, which are the only
+// writes of raft while no election succeeds.
+type timedVotes struct {
+	raft.StableStore
+	observe func(took time.Duration) // may be nil
+}
+
+// Set stores a vote.
+func (v timedVotes) Set(key, value []byte) error {
+	return v.measure(func() error { return v.StableStore.Set(key, value) })
+}
+
+// SetUint64 stores a term. The term of a vote takes no time, because the storage
+// writes it together with the vote.
+func (v timedVotes) SetUint64(key []byte, n uint64) error {
+	return v.measure(func() error { return v.StableStore.SetUint64(key, n) })
+}
+
+func (v timedVotes) measure(write func() error) error {
+	start := time.Now()
+	err := write()
+	if v.observe != nil {
+		v.observe(time.Since(start))
 	}
 	return err
 }

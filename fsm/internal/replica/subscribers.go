@@ -14,6 +14,7 @@ type subscribers struct {
 	backup    func(context.Context)       // may be nil
 	elected   func()                      // may be nil
 	logWrites []func(time.Duration)
+	voteWrite func(time.Duration) // may be nil
 
 	raiseLevel func(context.Context, uint32) error
 }
@@ -47,6 +48,10 @@ func (r *Replica) EncryptBackups(f func(io.Writer) (io.WriteCloser, error)) {
 func (r *Replica) OnLogWrite(f func(time.Duration)) {
 	r.subscribers.logWrites = append(r.subscribers.logWrites, f)
 }
+
+// OnVoteWrite sets a function that receives the duration of each write of raft's
+// term or vote. f must be fast. Subscribe before Start.
+func (r *Replica) OnVoteWrite(f func(time.Duration)) { r.subscribers.voteWrite = f }
 
 // RetainLog keeps log entries for the continuous backup. first returns the
 // index of the oldest entry that must stay, or false if there is none, and must

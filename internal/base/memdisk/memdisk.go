@@ -46,13 +46,18 @@ func (d *Disk) Crash() {
 // sleep or return an error. nil cancels a fault that has not occurred yet.
 func (d *Disk) SetWriteFault(fault func() error) { d.writeFault.Store(&fault) }
 
-// SetWriteDelay makes each later write of log entries take this long.
+// SetWriteDelay makes each later write of log entries take this long, as if the
+// disk needed this time for a sync. A write of the term or the vote takes twice
+// as long, as in raft-boltdb.
 func (d *Disk) SetWriteDelay(delay time.Duration) { d.writeDelay.Store(int64(delay)) }
 
-// BeforeWrite waits for the delay of [Disk.SetWriteDelay], and runs the fault of
-// [Disk.SetWriteFault], once.
+// AwaitSync waits for the delay of [Disk.SetWriteDelay].
+func (d *Disk) AwaitSync() { time.Sleep(time.Duration(d.writeDelay.Load())) }
+
+// BeforeWrite waits for a sync, and runs the fault of [Disk.SetWriteFault],
+// once.
 func (d *Disk) BeforeWrite() error {
-	time.Sleep(time.Duration(d.writeDelay.Load()))
+	d.AwaitSync()
 	if fault := d.writeFault.Swap(nil); fault != nil && *fault != nil {
 		return (*fault)()
 	}

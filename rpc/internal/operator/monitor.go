@@ -17,12 +17,6 @@ const (
 	// maxLeaderChanges is the number of elections in one hour that are no
 	// problem. A rolling restart causes some.
 	maxLeaderChanges = 10
-	// slowWrite is the time after which users notice that a write to the log is
-	// slow. It is a problem if more than one in a hundred writes take longer,
-	// and at least minSlowWrites, within slowWritePeriod.
-	slowWrite       = 250 * time.Millisecond
-	minSlowWrites   = 5
-	slowWritePeriod = 10 * time.Minute
 	// certificateNotice is the time before the end of a certificate at which it
 	// becomes a problem.
 	certificateNotice = 14 * 24 * time.Hour
@@ -34,7 +28,7 @@ const (
 	processInterval = 10 * time.Second
 )
 
-// monitor finds the problems of a node's machine: its disk, its file
+// monitor finds the problems of a node's machine: its disk space, its file
 // descriptors and its certificate. It also counts elections. It is safe for
 // concurrent use.
 type monitor struct {
@@ -42,9 +36,6 @@ type monitor struct {
 	diskSpace func() (free, total uint64)
 	lowDisk   func() bool
 	tls       *tls.Config
-
-	// writes and slowWrites count the writes to the log since periodStart.
-	writes, slowWrites atomic.Int64
 
 	// A disk can hang, and the status must not. So a goroutine stores the use
 	// of resources in process, and reading is true while that goroutine runs.
@@ -56,8 +47,6 @@ type monitor struct {
 	term          uint64      // the term of the last leader
 	elections     []time.Time // the elections in the last hour
 	leaderChanges int
-	periodStart   time.Time
-	slowDisk      string // the slow writes of the last period, or empty
 }
 
 // process is what the process of a node uses of its limited resources. A field
@@ -82,14 +71,6 @@ func newMonitor(
 	return m
 }
 
-// ObserveLogWrite records the time of a write to raft's log.
-func (m *monitor) ObserveLogWrite(d time.Duration) {
-	m.writes.Add(1)
-	if d > slowWrite {
-		m.slowWrites.Add(1)
-	}
-}
-
 // Update looks for problems. The node calls it once a second. leader is empty
 // if the node knows none.
 func (m *monitor) Update(leader string, term uint64, now time.Time) {
@@ -109,19 +90,6 @@ func (m *monitor) Update(leader string, term uint64, now time.Time) {
 		m.leaderChanges++
 	}
 	m.elections = slices.DeleteFunc(m.elections, func(t time.Time) bool { return now.Sub(t) >= time.Hour })
-
-	if m.periodStart.IsZero() {
-		m.periodStart = now
-	}
-	if now.Sub(m.periodStart) >= slowWritePeriod {
-		writes := m.writes.Swap(0)
-		slow := m.slowWrites.Swap(0)
-		m.periodStart = now
-		m.slowDisk = ""
-		if slow >= minSlowWrites && slow > writes/100 {
-			m.slowDisk = fmt.Sprintf("%d of %d writes to the log took longer than %v", slow, writes, slowWrite)
-		}
-	}
 }
 
 func (m *monitor) readProcess(now time.Time) {
@@ -177,10 +145,6 @@ func (m *monitor) Findings() (findings []cluster.Finding) {
 			"%s has %d MiB of free disk space, which is %d %%: "+
 				"if most voters have so little, the cluster rejects new messages",
 			m.nodeID, p.freeDisk>>20, 100*p.freeDisk/p.totalDisk)
-	}
-	if m.slowDisk != "" {
-		add(cluster.SlowDisk, false, "use a faster disk, or one that no other program uses",
-			"%s: %s", m.nodeID, m.slowDisk)
 	}
 	if p.maxFiles > 0 && p.openFiles > p.maxFiles/100*descriptorShare {
 		add(cluster.FewDescriptors, false, "raise the limit, for example with LimitNOFILE=65536 in a systemd unit",

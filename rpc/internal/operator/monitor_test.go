@@ -63,28 +63,6 @@ func TestMonitor(t *testing.T) {
 				m.Update("n2", 14, time.Now())
 			},
 		},
-		"slow writes": {
-			disk: space(0, 0),
-			run: func(m *monitor) {
-				m.Update("", 0, time.Now())
-				for i := range 1000 {
-					// one in 50 takes half a second
-					m.ObserveLogWrite(time.Duration(1+i%50/49*500) * time.Millisecond)
-				}
-				time.Sleep(slowWritePeriod)
-				m.Update("", 0, time.Now())
-			},
-			want: "SLOW_DISK n1: 20 of 1000 writes to the log took longer than 250ms",
-		},
-		"one slow write": {
-			disk: space(0, 0),
-			run: func(m *monitor) {
-				m.Update("", 0, time.Now())
-				m.ObserveLogWrite(time.Second)
-				time.Sleep(slowWritePeriod)
-				m.Update("", 0, time.Now())
-			},
-		},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			var config *tls.Config

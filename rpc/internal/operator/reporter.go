@@ -50,6 +50,8 @@ type Options struct {
 	Peers      *peer.Network
 	Logger     *zap.Logger
 
+	// Heartbeat is raft's heartbeat timeout.
+	Heartbeat time.Duration
 	// StallTimeout is how long the node may know no leader before it sends its
 	// clients away.
 	StallTimeout time.Duration
@@ -58,12 +60,14 @@ type Options struct {
 }
 
 // Reporter collects what the parts of a node know into its readiness, its
-// status, its findings and its metrics. It is safe for concurrent use. Its only
-// goroutine reads the free disk space, and ends when the disk responds.
+// status, its findings and its metrics. It is safe for concurrent use. Its two
+// goroutines read the free disk space and probe the disk, and end when the disk
+// responds.
 type Reporter struct {
 	options    Options
 	createTime time.Time
 	monitor    *monitor
+	disk       *diskMonitor
 	starvation *starvationMonitor
 	log        *findingLog // used only by Update
 
@@ -88,6 +92,7 @@ func NewReporter(o Options) *Reporter {
 		options:    o,
 		createTime: time.Now(),
 		monitor:    newMonitor(o.NodeID, m.Dir.Space, m.Jobs.Disk.Low, o.PeerTLS),
+		disk:       newDiskMonitor(o.NodeID, o.Heartbeat, m.Dir.Probe),
 		starvation: &starvationMonitor{nodeID: o.NodeID},
 		log:        newFindingLog(o.Logger.Named("diagnosis")),
 		finders: []func() []cluster.Finding{
@@ -97,7 +102,8 @@ func NewReporter(o Options) *Reporter {
 	}
 
 	r.RegisterFindings(r.starvation.Findings)
-	m.Replica.OnLogWrite(r.monitor.ObserveLogWrite)
+	m.Replica.OnLogWrite(r.disk.ObserveLogWrite)
+	m.Replica.OnVoteWrite(r.disk.ObserveVoteWrite)
 	o.Peers.Tunnels.OnOtherCluster(r.handleOtherCluster)
 	o.Membership.OnOtherCluster(r.probeOtherCluster)
 	o.Membership.OnRemovalChange(r.updateRejection)
@@ -120,6 +126,7 @@ func (r *Reporter) RegisterFindings(find func() []cluster.Finding) {
 func (r *Reporter) Update(now time.Time) {
 	r.updateRejection()
 	r.monitor.Update(r.options.Machine.Replica.Leader(), r.options.Machine.Replica.Term(), now)
+	r.disk.Update(now)
 	r.starvation.Update(r.options.SchedulerLatencies())
 	r.log.Update(r.findProblems(r.options.Membership.Status()), now)
 }
@@ -282,7 +289,8 @@ func (r *Reporter) Gauges() metrics.State {
 // findProblems returns all findings that this node knows, critical findings
 // first. known has the findings about the servers of the cluster.
 func (r *Reporter) findProblems(known membership.Status) []cluster.Finding {
-	findings := slices.Concat(r.splitBrain.Findings(), r.findNodeProblems(), known.Findings, r.monitor.Findings())
+	findings := slices.Concat(r.splitBrain.Findings(), r.findNodeProblems(), known.Findings, r.monitor.Findings(),
+		r.disk.Findings(known.Voters))
 	for _, find := range r.finders {
 		findings = append(findings, find()...)
 	}

@@ -169,7 +169,7 @@ func (c *call) execute(ctx context.Context) (err error) {
 		return c.print(map[string]any{"done": false}, "nothing was done; add --yes to execute the steps")
 	case errors.Is(err, client.ErrNoLeader):
 		// The original error would repeat the same response for each node.
-		return fmt.Errorf("%w; the command status shows which nodes to start", client.ErrNoLeader)
+		return fmt.Errorf("%w; the command status shows the next step", client.ErrNoLeader)
 	}
 	return err
 }

@@ -103,6 +103,30 @@ func TestStatus_NoLeader(t *testing.T) {
 	}
 }
 
+// TestStatus_NoLeaderAndNoCertainReason: status advises starting nodes only if
+// some do not respond, and diagnose does not send the operator back to status.
+func TestStatus_NoLeaderAndNoCertainReason(t *testing.T) {
+	slowDisk := []cluster.Finding{{Code: cluster.SlowDisk}}
+	for _, tt := range []struct {
+		isAlive  bool
+		findings []cluster.Finding
+		want     string
+	}{
+		{true, nil, "next step: retry the command"},
+		{true, slowDisk, "next step: run the command diagnose"},
+		{false, slowDisk, "next step: start the nodes"},
+	} {
+		var out strings.Builder
+		c := &call{out: &out, flags: flags{set: newNodeFlags()}}
+		servers := []cluster.Server{{ID: "n1", Alive: tt.isAlive}}
+		assert.NoError(t, c.printStatus(cluster.Status{Servers: servers, Findings: tt.findings}))
+		assert.Contains(t, out.String(), tt.want)
+		assert.Contains(t, out.String(), "diagnose")
+		assert.NotContains(t, describeNoLeader(tt.findings).Error(), "status")
+	}
+	assert.Contains(t, describeNoLeader(slowDisk).Error(), "SLOW_DISK")
+}
+
 // TestStatus_Zones: the status names the zones whose loss would end the quorum.
 func TestStatus_Zones(t *testing.T) {
 	for zones, want := range map[string]string{

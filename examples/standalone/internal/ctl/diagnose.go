@@ -3,11 +3,11 @@ package ctl
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 
 	"example.com/chat/examples/internal/cli"
 	"example.com/chat/membership/cluster"
-	"example.com/chat/rpc/client"
 )
 
 // diagnoseCluster prints the findings of all servers. It returns an error if a
@@ -30,7 +30,7 @@ func diagnoseCluster(ctx context.Context, c *call) error {
 		// The diagnosis may have met an election.
 		var s cluster.Status
 		if s, err = c.requestStatus(ctx); err == nil && s.Leader == "" {
-			err = client.ErrNoLeader
+			err = describeNoLeader(findings)
 		}
 	}
 
@@ -43,6 +43,17 @@ func diagnoseCluster(ctx context.Context, c *call) error {
 		return c.print(nil, "no problems were found")
 	}
 	return nil
+}
+
+// describeNoLeader returns the error of a diagnosis that has found neither a
+// leader nor a critical problem. It must not refer to the command status, which
+// refers to diagnose.
+func describeNoLeader(findings []cluster.Finding) error {
+	if hasFinding(findings, cluster.SlowDisk) {
+		return errors.New("no leader is known, and slow disks can be the reason; follow the next step of SLOW_DISK")
+	}
+	return errors.New("no leader is known; retry the command after a minute, because a slow disk is not reported " +
+		"at once, and also with each other node alone in --servers; then read the logs of the nodes")
 }
 
 // clusterObject is the result of get-cluster with --json.

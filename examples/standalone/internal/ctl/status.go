@@ -193,11 +193,7 @@ func (c *call) printStatus(s cluster.Status) error {
 		}, f.Code)
 	}
 	if !hasLeader && !slices.ContainsFunc(s.Findings, explainsNoLeader) {
-		step := "retry the command after some seconds, also with each other node in --servers: it may know the reason"
-		if len(s.Servers) == 0 || slices.ContainsFunc(s.Servers, func(v cluster.Server) bool { return !v.Alive }) {
-			step = "start the nodes that do not respond, and " + step
-		}
-		fmt.Fprintln(&b, "next step:", step)
+		fmt.Fprintln(&b, "next step:", adviseWithoutLeader(s))
 	}
 	if found := findEmergencies(s); len(found) > 0 {
 		fmt.Fprintln(&b, c.describeEmergencies(found...))
@@ -205,6 +201,20 @@ func (c *call) printStatus(s cluster.Status) error {
 
 	_, err := io.WriteString(c.out, b.String())
 	return err
+}
+
+// adviseWithoutLeader returns the next step if no finding is certain to be the
+// reason why there is no leader. The status has the findings of only one node.
+func adviseWithoutLeader(s cluster.Status) string {
+	const diagnose = "run the command diagnose, which asks each node for the reason, such as a slow disk"
+	switch {
+	case len(s.Servers) == 0 || slices.ContainsFunc(s.Servers, func(v cluster.Server) bool { return !v.Alive }):
+		return "start the nodes that do not respond; if there is still no leader, " + diagnose
+	case hasFinding(s.Findings, cluster.SlowDisk):
+		return "run the command diagnose, which shows the disks of all nodes, and follow the next step of SLOW_DISK"
+	default:
+		return "retry the command after some seconds; if there is still no leader, " + diagnose
+	}
 }
 
 // writeServers writes the table of the servers, if there are any.

@@ -16,7 +16,7 @@ tests:
           - exp_labels: {severity: critical, job: chat, cluster: bad}
             exp_annotations: &noLeader
               summary: The chat accepts no messages, or Prometheus reaches no node
-              description: Run "standalone status" to see which nodes to start. If disks are lost, see examples/docs/howto/emergency.md.
+              description: Run "standalone diagnose" before you restart anything. Nodes may be down, or their disks may be slow. If disks are lost, see examples/docs/howto/emergency.md.
           - {exp_labels: {severity: critical, job: chat, namespace: unreachable}, exp_annotations: *noLeader}
           - {exp_labels: {severity: critical, job: other}, exp_annotations: *noLeader}
 
