@@ -18,6 +18,7 @@ import (
 	"example.com/chat"
 	"example.com/chat/examples/internal/config"
 	"example.com/chat/internal/base/errno"
+	"example.com/chat/internal/base/sysinfo"
 	"example.com/chat/membership/cluster"
 	"example.com/chat/rpc/linkpreview"
 )
@@ -36,6 +37,8 @@ const (
 // runNode runs one node until ctx ends or the node fails. It prints lines for
 // people to out, and the log of the node to log.
 func runNode(ctx context.Context, f flags, out, log io.Writer) error {
+	limitMemory(sysinfo.OfMachine())
+
 	logger := newLogger(log, f.verbose)
 	f.tls.OnError = func(err error) {
 		logger.Warn("the new certificate has a problem; check the files of --tls-cert and --tls-key", zap.Error(err))

@@ -72,7 +72,8 @@ spec:
           readinessProbe: {httpGet: {path: /readyz, port: chat}, periodSeconds: 5} # not /livez: an update must wait until the pod has all data
           livenessProbe: {httpGet: {path: /livez, port: chat}, periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 6}
           lifecycle: {preStop: {sleep: {seconds: 5}}} # load balancers remove the pod first
-          resources: {requests: {cpu: 250m, memory: 512Mi}, limits: {memory: 4Gi}} # a node closes connections before it reaches the limit
+          # The node sets Go's memory limit to two thirds of limits.memory, and closes connections before the memory runs out.
+          resources: {requests: {cpu: 250m, memory: 512Mi}, limits: {memory: 4Gi}}
           securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
           volumeMounts: [{name: data, mountPath: /data}, {name: secret, mountPath: /secret, readOnly: true}]
       volumes: [{name: secret, secret: {secretName: chat, defaultMode: 0440}}]

@@ -329,7 +329,8 @@ func (r *Reporter) findNodeProblems() (findings []cluster.Finding) {
 		findings = append(findings, finding.Warning(cluster.LowMemory, o.NodeID,
 			fmt.Sprintf("%s lacked memory and closed %d of its connections, first one from %s",
 				o.NodeID, s.Closed, s.Network),
-			"give the process more memory and a higher GOMEMLIMIT, or block this address if it belongs to an attacker"))
+			"restart the process with more memory, and raise GOMEMLIMIT if it is set; "+
+				"or block this address if it belongs to an attacker"))
 	}
 	return findings
 }
