@@ -44,8 +44,9 @@ type VerifiedBucket struct {
 // bucket has each file of the newest state in its size, without downloading it.
 //
 // VerifyBucket changes nothing in the bucket, and the cluster may run
-// meanwhile. It takes about as long as two or three restores, and needs the
-// space for one of them in [os.TempDir].
+// meanwhile. It takes as long as a restore of each base, plus about a
+// millisecond for each log object, and needs the space for one restore in
+// [os.TempDir].
 //
 // The error lists all problems. It wraps [ErrCorrupt] if objects are corrupt or
 // missing, and [ErrTimeNotInBackup] if the newest state cannot be restored for
@@ -70,7 +71,7 @@ func VerifyBucket(ctx context.Context, b bucket.Bucket, options ...VerifyOption)
 
 	var problems []error
 	for _, h := range c.Clusters {
-		check := &historyCheck{History: h, files: b, problems: map[backup.Base][]error{}}
+		check := &historyCheck{History: h, files: b}
 		if h == c.ClusterAt(backup.Never) {
 			check.result = &v
 		}
@@ -118,36 +119,45 @@ type historyCheck struct {
 	files  bucket.Bucket   // unlike Bucket, it does not download what it opens
 	result *VerifiedBucket // nil unless the cluster has the newest state
 
-	// problems has the corruption in each base, and in the log up to the next
-	// base.
-	problems map[backup.Base][]error
-	// hashes has the hash at the index of a base, as the log has produced it
-	// from the base before.
-	hashes map[uint64]uint64
+	// next is the base after the one that is being checked, with the hash of its
+	// state. Its Done is false for the newest usable base.
+	next     backup.Base
+	nextHash uint64
+}
+
+// baseCheck is the result of checkBase.
+type baseCheck struct {
+	backup.Base
+	isUsable bool
+	problems []error // in the base, and in the log up to the next base
 }
 
 // run returns the problems of the backup. Its error means that the check itself
-// has failed.
+// has failed. It begins with the newest base, which a busy cluster replaces
+// within hours.
 func (c *historyCheck) run(ctx context.Context) (problems []error, err error) {
-	c.hashes = map[uint64]uint64{}
-	for i := 0; i < len(c.Chains); i++ {
+	var checks []baseCheck
+	for i := len(c.Chains) - 1; i >= 0; i-- {
 		s := c.Chains[i].Base
 		err := c.checkBase(ctx, i)
-		c.problems[s] = append(c.problems[s], c.Corruption...)
-		c.Corruption = nil
-		if errors.Is(err, restore.ErrUnusableBase) {
-			i = max(i-2, -1) // the base before it has to reach further now
-		} else if err != nil {
+		if err != nil && !errors.Is(err, restore.ErrUnusableBase) {
 			return nil, err
 		}
+		checks = append(checks, baseCheck{Base: s, isUsable: err == nil, problems: c.Corruption})
+		c.Corruption = nil
 	}
 
-	// The cluster may have deleted a base and its log meanwhile, because they
-	// have left the window. It deletes the base first.
+	// The cluster may have deleted a base meanwhile. It deletes the log after
+	// that base, too, unless an earlier base is left.
 	left, err := backup.ListBases(ctx, c.Bucket, c.ClusterID)
 	c.Chains = slices.DeleteFunc(c.Chains, func(s backup.Chain) bool { return !slices.Contains(left, s.Base) })
-	for _, s := range left {
-		problems = append(problems, c.problems[s]...)
+	hasEarlierBase := false
+	for _, check := range slices.Backward(checks) {
+		isLeft := slices.Contains(left, check.Base)
+		if isLeft || (check.isUsable && hasEarlierBase) {
+			problems = append(problems, check.problems...)
+		}
+		hasEarlierBase = hasEarlierBase || isLeft
 	}
 	return problems, err
 }
@@ -166,32 +176,29 @@ func (c *historyCheck) checkBase(ctx context.Context, i int) (err error) {
 	}
 	defer func() { err = errors.Join(err, f.Close()) }()
 
-	s := c.Chains[i]
+	next := c.next
 	last := uint64(math.MaxUint64)
-	if i+1 < len(c.Chains) {
-		last = c.Chains[i+1].Index
+	if next.Done {
+		last = next.Index
 	}
-	corruptionBefore := len(c.Corruption)
-	compareHash := func() {
-		if hash, ok := c.hashes[s.Index]; ok && hash != f.Consistency().Hash {
-			c.Corruption = append(c.Corruption, newProblem("base %s differs from the state that the log leads to", s.Prefix()))
-		}
-	}
-	if err := c.Load(ctx, f, s, last, backup.Never, compareHash); err != nil {
+	var hash uint64
+	if err := c.Load(ctx, f, c.Chains[i], last, backup.Never, func() { hash = f.Consistency().Hash }); err != nil {
 		return err
 	}
 
-	s = c.Chains[i] // corruption may have changed it
+	s := c.Chains[i] // corruption may have changed it
 	switch {
-	case s.LastEntry >= last:
-		c.hashes[last] = f.Consistency().Hash
-	case s.UntilMS != backup.Never && len(c.Corruption) == corruptionBefore:
+	case s.LastEntry >= last && f.Consistency().Hash != c.nextHash:
+		c.Corruption = append(c.Corruption, newProblem("base %s differs from the state that the log leads to", next.Prefix()))
+	case s.LastEntry < last && s.UntilMS != backup.Never && len(c.Corruption) == 0:
 		if err := c.ExplainEnd(s.LastEntry, c.LastEntry); errors.Is(err, ErrCorrupt) {
 			c.Corruption = append(c.Corruption, err)
 		}
 	}
+	c.next = s.Base
+	c.nextHash = hash
 
-	if c.result == nil || i+1 < len(c.Chains) {
+	if c.result == nil || next.Done {
 		return nil
 	}
 	*c.result = VerifiedBucket{

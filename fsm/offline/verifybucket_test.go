@@ -15,6 +15,28 @@ import (
 	"example.com/chat/internal/dev/must"
 )
 
+// A busy cluster deletes a base whose log stays in the window.
+func TestVerifyBucket_BaseReplaced(t *testing.T) {
+	heavy.Only(t)
+	c, oldest := newFakeCluster(t)
+	c.change(2)
+	c.upload()
+	replaced := c.writeBase(3)
+	c.change(4)
+	corrupt := c.corrupt(c.upload().Key())
+	c.writeBase(5)
+
+	var isDeleted atomic.Bool
+	c.bucket.Intercept(func(ctx context.Context, call buckettest.Call) error {
+		if call.Method == "Open" && strings.HasPrefix(call.Key, oldest.Prefix()) && !isDeleted.Swap(true) {
+			return backup.DeleteBase(ctx, c.bucket, replaced)
+		}
+		return nil
+	})
+	_, err := VerifyBucket(t.Context(), c.bucket)
+	expectError(t, err, ErrCorrupt, corrupt)
+}
+
 func TestVerifyBucket(t *testing.T) {
 	heavy.Only(t)
 	ctx := t.Context()
