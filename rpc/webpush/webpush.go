@@ -305,10 +305,14 @@ func newNotification(e chat.Event, r chat.Recipient) notification {
 	if e.Kind == client.MemberChanged {
 		n.Body = "You were invited to this room."
 	}
-	if e.Room.Kind == client.Thread {
+
+	switch room := e.Room; {
+	case room.Kind == client.Thread:
 		n.Title += " in a thread"
-	} else if name := cmp.Or(e.Room.DisplayName, e.Room.Name); name != "" {
-		n.Title += fmt.Sprintf(" in %.60s", name)
+	case room.DisplayName != "":
+		n.Title += fmt.Sprintf(" in %.60s", room.DisplayName)
+	case room.Name != "" && room.Key == "": // a key is not for users
+		n.Title += fmt.Sprintf(" in %.60s", room.Name)
 	}
 	return n
 }

@@ -148,6 +148,20 @@ func TestPostMessage(t *testing.T) {
 	}
 }
 
+func TestNewNotification_Title(t *testing.T) {
+	for want, room := range map[string]client.Room{
+		"Bob in lobby":    {Name: "lobby"},
+		"Bob in Order 1":  {Name: "order:1", Key: "order:1", DisplayName: "Order 1"},
+		"Bob":             {Name: "match:u1:u2", Key: "match:u1:u2"},
+		"Bob in a thread": {Kind: client.Thread},
+	} {
+		e := chat.Event{Event: client.Event{Kind: client.MessageSent, Room: room}}
+		if got := newNotification(e, chat.Recipient{Action: chat.ShowNotification, From: "Bob"}).Title; got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
 func TestOmitReplaced(t *testing.T) {
 	var events []chat.Event
 	for i, m := range []client.Message{{Sender: "other"}, {MentionsEveryone: true}, {MentionsEveryone: true}, {Mentions: []string{"bob"}}, {}, {}, {Silent: true}, {}} {
