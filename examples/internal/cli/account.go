@@ -112,7 +112,7 @@ func login(ctx context.Context, s *session, in arguments) error {
 		if err != nil {
 			return err
 		}
-		s.out.names.add(placeName(r))
+		s.out.names.add(s.out.placeName(r))
 		if r.Role == client.RoleInvited {
 			invitations = append(invitations, r)
 		} else if r.Unread > 0 {
@@ -122,7 +122,7 @@ func login(ctx context.Context, s *session, in arguments) error {
 			if r.Kind == client.DirectRoom {
 				preposition = "from"
 			}
-			sources = append(sources, fmt.Sprintf("%s %s %s", formatUnread(r.Unread), preposition, placeName(r)))
+			sources = append(sources, fmt.Sprintf("%s %s %s", formatUnread(r.Unread), preposition, s.out.placeName(r)))
 		}
 	}
 

@@ -116,20 +116,42 @@ func (p printer) userNameWithID(name string) string {
 	return name
 }
 
-// placeName is like the function placeName, but shows the display name of a
-// peer, unless the output is JSON.
+// placeName is like the function placeName, but shows display names in place of
+// the IDs and keys of the application, unless the output is JSON.
 func (p printer) placeName(r client.Room) string {
-	if p.directory == nil || p.json || r.Peer == "" {
+	switch {
+	case p.json:
 		return placeName(r)
+	case r.Key != "":
+		return p.directory.keyedRoomName(r)
+	case r.Peer != "" && p.directory != nil:
+		return p.directory.placeName(r)
 	}
-	return p.directory.placeName(r)
+	return placeName(r)
+}
+
+// keyedRoomName returns one word for a room with a key: its display name, or
+// else the names of its other members, or else its ID. d may be nil.
+func (d *directory) keyedRoomName(r client.Room) string {
+	var members []string
+	for _, name := range r.OtherMembers {
+		if d != nil {
+			name = d.displayName(name)
+		}
+		members = append(members, name)
+	}
+	return roomMark + cmp.Or(toWord(r.DisplayName), toWord(strings.Join(members, " ")), r.ID)
 }
 
 // placeName returns the display name of the peer in a direct room as one word,
 // so that commands accept it.
 func (d *directory) placeName(r client.Room) string {
-	word := strings.Join(strings.Fields(d.displayName(r.Peer)), "_")
-	return cmp.Or(strings.TrimLeft(word, roomMark), r.Peer)
+	return cmp.Or(toWord(d.displayName(r.Peer)), r.Peer)
+}
+
+// toWord turns a display name into one argument of a command.
+func toWord(displayName string) string {
+	return strings.TrimLeft(strings.Join(strings.Fields(displayName), "_"), roomMark)
 }
 
 // findUser returns the name of the account that a command means. The user may

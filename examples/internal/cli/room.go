@@ -106,7 +106,7 @@ func (s *session) findInList(rooms iter.Seq2[client.Room, error], name string) (
 	list = slices.DeleteFunc(list, func(r client.Room) bool {
 		switch {
 		case r.Key != "":
-			return placeName(r) != name
+			return placeName(r) != name && directory.keyedRoomName(r) != name
 		case r.Peer != "" && directory != nil:
 			return strings.HasPrefix(name, roomMark) || directory.placeName(r) != name
 		default:
@@ -130,7 +130,7 @@ func (s *session) findInList(rooms iter.Seq2[client.Room, error], name string) (
 func (s *session) findRoom(ctx context.Context, name string) (client.Room, error) {
 	r, err := s.findConversation(ctx, roomMark+strings.TrimPrefix(name, roomMark))
 	if r.Kind == client.Thread {
-		err = usagef("%s is a thread; name its room %s", r.Name, placeName(s.room(ctx, r.ParentID)))
+		err = usagef("%s is a thread; name its room %s", r.Name, s.out.placeName(s.room(ctx, r.ParentID)))
 	}
 	return r, err
 }
@@ -171,7 +171,7 @@ func joinRoom(ctx context.Context, s *session, in arguments) error {
 // and opens the room if the client is interactive.
 func (s *session) enterRoom(ctx context.Context, r client.Room) error {
 	s.out.print(map[string]any{"room": r.Name, "id": r.ID, "members": r.Members}, "you are in %s (%s)%s",
-		placeName(r), plural(r.Members, "member"), strings.TrimSuffix("; topic: "+r.Topic, "; topic: "))
+		s.out.placeName(r), plural(r.Members, "member"), strings.TrimSuffix("; topic: "+r.Topic, "; topic: "))
 	if !s.interactive {
 		return nil
 	}
@@ -193,9 +193,9 @@ func leaveRoom(ctx context.Context, s *session, in arguments) error {
 		}
 		s.open.Store(nil)
 		if open.room.Kind == client.Thread {
-			s.out.hint("you still follow the thread; /notify none %s ends that", placeName(open.room))
+			s.out.hint("you still follow the thread; /notify none %s ends that", s.out.placeName(open.room))
 		} else if open.room.Kind != client.DirectRoom {
-			s.out.hint("you are still a member; /leave %s ends that", placeName(open.room))
+			s.out.hint("you are still a member; /leave %s ends that", s.out.placeName(open.room))
 		}
 		return nil
 	}
@@ -211,7 +211,7 @@ func leaveRoom(ctx context.Context, s *session, in arguments) error {
 	if open != nil && open.room.ID == r.ID {
 		s.open.Store(nil)
 	}
-	s.out.print(map[string]any{"left": r.Name, "id": r.ID}, "you have left %s", placeName(r))
+	s.out.print(map[string]any{"left": r.Name, "id": r.ID}, "you have left %s", s.out.placeName(r))
 	return nil
 }
 
@@ -222,7 +222,7 @@ func deleteRoom(ctx context.Context, s *session, in arguments) error {
 	}
 	if !in.flag {
 		return usagef("this deletes %s with all messages for everybody, and cannot be undone; "+
-			"add --yes to confirm it", placeName(r))
+			"add --yes to confirm it", s.out.placeName(r))
 	}
 
 	if err := s.client.DeleteRoom(ctx, r.ID); err != nil {
@@ -231,7 +231,7 @@ func deleteRoom(ctx context.Context, s *session, in arguments) error {
 	if s.openName() == r.ID {
 		s.open.Store(nil)
 	}
-	s.out.print(map[string]any{"deleted": r.Name, "id": r.ID}, "deleted the room %s", placeName(r))
+	s.out.print(map[string]any{"deleted": r.Name, "id": r.ID}, "deleted the room %s", s.out.placeName(r))
 	return nil
 }
 
@@ -273,7 +273,7 @@ func listRooms(ctx context.Context, s *session, in arguments) error {
 			"private": r.Kind == client.PrivateRoom,
 			"topic":   r.Topic,
 		}
-		s.out.print(object, "%-12s %s  %s", placeName(r), strings.Join(details, ", "), r.Topic)
+		s.out.print(object, "%-12s %s  %s", s.out.placeName(r), strings.Join(details, ", "), r.Topic)
 	}
 
 	if shown == 0 {
@@ -284,9 +284,10 @@ func listRooms(ctx context.Context, s *session, in arguments) error {
 
 // printInvitation prints how to accept or to decline an invitation.
 func (p printer) printInvitation(r client.Room) {
+	place := p.placeName(r)
 	p.print(map[string]any{"room": r.Name, "id": r.ID, "inviter": r.Inviter},
 		"%s invites you to %s; /accept %s or /decline %s",
-		cmp.Or(p.userName(r.Inviter), "somebody"), placeName(r), placeName(r), placeName(r))
+		cmp.Or(p.userName(r.Inviter), "somebody"), place, place, place)
 }
 
 func listUnread(ctx context.Context, s *session, _ arguments) error {
@@ -355,7 +356,7 @@ func setTopic(ctx context.Context, s *session, in arguments) error {
 	if err != nil {
 		return err
 	}
-	s.confirm(r.ID, map[string]any{"room": r.Name, "topic": r.Topic}, "the topic of %s is: %s", placeName(r), r.Topic)
+	s.confirm(r.ID, map[string]any{"room": r.Name, "topic": r.Topic}, "the topic of %s is: %s", s.out.placeName(r), r.Topic)
 	return nil
 }
 
@@ -370,7 +371,7 @@ func roleSetter(role client.Role) func(context.Context, *session, arguments) err
 			return err
 		}
 		s.confirm(r.ID, map[string]any{"room": r.Name, "user": in.args[1], "role": role.String()},
-			"%s %s", s.out.userName(in.args[1]), describeRole(role, placeName(r)))
+			"%s %s", s.out.userName(in.args[1]), describeRole(role, s.out.placeName(r)))
 		return nil
 	}
 }
@@ -381,7 +382,7 @@ func removeMember(ctx context.Context, s *session, in arguments) error {
 		return err
 	}
 	if banned {
-		return usagef("%s is already banned from %s; /unban ends the ban", in.args[1], placeName(r))
+		return usagef("%s is already banned from %s; /unban ends the ban", in.args[1], s.out.placeName(r))
 	}
 	return roleSetter(client.RoleNone)(ctx, s, in)
 }
@@ -393,14 +394,14 @@ func endBan(ctx context.Context, s *session, in arguments) error {
 		return err
 	}
 	if !banned {
-		return usagef("%s is not banned from %s; /members shows the bans", user, placeName(r))
+		return usagef("%s is not banned from %s; /members shows the bans", user, s.out.placeName(r))
 	}
 
 	if err := s.client.Unban(ctx, r.ID, user); err != nil {
 		return err
 	}
 	object := map[string]any{"room": r.Name, "user": user, "role": client.RoleNone.String()}
-	s.out.print(object, "%s is no longer banned from %s", s.out.userName(user), placeName(r))
+	s.out.print(object, "%s is no longer banned from %s", s.out.userName(user), s.out.placeName(r))
 	return nil
 }
 

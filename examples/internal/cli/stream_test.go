@@ -23,7 +23,7 @@ func TestCommands_Stream(t *testing.T) {
 			assert.NoError(t, err)
 		}
 		alice.enter("register alice", "registered")
-		room, err := host.EnsureRoom(ctx, admin.Room{Key: "help", Members: []string{"alice"}})
+		room, err := host.EnsureRoom(ctx, admin.Room{Key: "help:alice", DisplayName: "help", Members: []string{"alice"}})
 		check(err)
 
 		var w *client.MessageWriter

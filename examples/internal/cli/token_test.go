@@ -83,6 +83,8 @@ func TestCommands_HostUsers(t *testing.T) {
 			}
 		}
 		me.enter("members #K", "Abe <id|Ab>")
+		me.enter("send #Ada_Byron six", "sent #Ada_Byron:1")
+		me.enter("rooms", "#Ada_Byron ")
 	})
 }
 
