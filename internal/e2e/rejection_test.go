@@ -62,7 +62,7 @@ func TestRejection_NamesRule(t *testing.T) {
 		expect(err, client.ErrInvalid, "a reply has no thread of its own; name the root of its thread")
 
 		for i := range 9 {
-			_, err = member.React(ctx, room, seq, fmt.Sprint("key", i))
+			_, err = member.React(ctx, room, seq, string('😀'+rune(i)))
 		}
 		expect(err, client.ErrLimit, "you can add at most 8 reactions to a message; ")
 

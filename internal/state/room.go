@@ -186,6 +186,32 @@ func checkRoomUpdate(c *UpdateRoom, rec *fsmpb.Room, details *fsmpb.RoomDetails,
 	return nil
 }
 
+// CheckRoomTexts returns an error if an update would show a room a new text of
+// an account that may not send messages there. The owner is exempt, because the
+// owner could change the rules. The command does not check this itself.
+func (v *View) CheckRoomTexts(account uint64, c *UpdateRoom) error {
+	rec, m, rejection := v.membership(account, c.Room)
+	if rejection != nil {
+		return cmp.Or(v.err, Err(rejection))
+	}
+
+	details := v.details(c.Room)
+	isNew := func(text, old string) bool { return text != "" && text != old }
+	addsText := isNew(c.GetName(), rec.Name) || isNew(c.GetDisplayName(), details.DisplayName) ||
+		isNew(c.GetTopic(), details.Topic) || isNew(c.GetAvatarUri(), details.AvatarUri) || isNew(c.GetData(), details.Data)
+
+	a := access{rec: rec, parent: rec, role: roleOf(rec, account, m)}
+	if !addsText || a.maySend() || a.role == RoleOwner {
+		return v.err
+	}
+
+	rejection = cmp.Or(
+		checkRoomUpdate(c, rec, details, a.role),
+		needsRole(a.roleToSend(), "send messages, or write the name or the details"),
+	)
+	return cmp.Or(v.err, Err(rejection))
+}
+
 // setRules replaces the rules of a room. The caller writes its record.
 func (t *tx) setRules(room uint64, rec *fsmpb.Room, rules *Rules) {
 	k := retentionKey(room)

@@ -2251,8 +2251,9 @@ type ReactRequest struct {
 	OperationId string                 `protobuf:"bytes,1,opt,name=operation_id,json=operationId,proto3" json:"operation_id,omitempty"`
 	RoomId      string                 `protobuf:"bytes,2,opt,name=room_id,json=roomId,proto3" json:"room_id,omitempty"`
 	Seq         uint64                 `protobuf:"varint,3,opt,name=seq,proto3" json:"seq,omitempty"`
-	// An emoji, or another text such as ":shipit:". 1 to 32 bytes, not counting
-	// variation selectors. All encodings of an emoji are one reaction: the
+	// One emoji, or a reaction that the message already has. Only the application
+	// and imports can add another text, such as ":shipit:", of 1 to 32 bytes, not
+	// counting variation selectors. All encodings of an emoji are one reaction: the
 	// cluster cleans the key like a label, removes its spaces, converts it to
 	// NFC, and makes each emoji fully qualified (UTS 51). Responses have this
 	// form. A key without a visible character is INVALID.

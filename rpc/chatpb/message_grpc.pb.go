@@ -201,6 +201,8 @@ type MessageServiceClient interface {
 	//   - NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED), NOT_ALLOWED
 	//     (PERMISSION_DENIED).
 	//   - NO_SUCH_MESSAGE (NOT_FOUND) also for a deleted message.
+	//   - INVALID (INVALID_ARGUMENT) if a new reaction is neither one emoji nor a
+	//     reaction that the message already has.
 	//   - LIMIT (RESOURCE_EXHAUSTED) if the message already has 32 different
 	//     reactions or 8 reactions of the caller.
 	//   - NOT_ACCEPTED (PERMISSION_DENIED) in a direct room whose other user
@@ -244,7 +246,8 @@ type MessageServiceClient interface {
 	//   - NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED).
 	//   - NO_SUCH_MESSAGE (NOT_FOUND) also for a deleted message.
 	//   - LIMIT (RESOURCE_EXHAUSTED) if the caller already has 1,000 saved
-	//     messages.
+	//     messages. A message does not count if it is gone, or if the caller can
+	//     neither read it nor get it back by joining its room or ending a block.
 	//
 	// Retry: safe.
 	SaveMessage(ctx context.Context, in *SaveMessageRequest, opts ...grpc.CallOption) (*SaveMessageResponse, error)
@@ -628,6 +631,8 @@ type MessageServiceServer interface {
 	//   - NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED), NOT_ALLOWED
 	//     (PERMISSION_DENIED).
 	//   - NO_SUCH_MESSAGE (NOT_FOUND) also for a deleted message.
+	//   - INVALID (INVALID_ARGUMENT) if a new reaction is neither one emoji nor a
+	//     reaction that the message already has.
 	//   - LIMIT (RESOURCE_EXHAUSTED) if the message already has 32 different
 	//     reactions or 8 reactions of the caller.
 	//   - NOT_ACCEPTED (PERMISSION_DENIED) in a direct room whose other user
@@ -671,7 +676,8 @@ type MessageServiceServer interface {
 	//   - NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED).
 	//   - NO_SUCH_MESSAGE (NOT_FOUND) also for a deleted message.
 	//   - LIMIT (RESOURCE_EXHAUSTED) if the caller already has 1,000 saved
-	//     messages.
+	//     messages. A message does not count if it is gone, or if the caller can
+	//     neither read it nor get it back by joining its room or ending a block.
 	//
 	// Retry: safe.
 	SaveMessage(context.Context, *SaveMessageRequest) (*SaveMessageResponse, error)

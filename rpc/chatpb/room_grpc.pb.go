@@ -90,7 +90,9 @@ type RoomServiceClient interface {
 	// Callers: the owner, and members with the role in Rules.update, by default
 	// moderators. Only the owner can change the rules. A new name for a public
 	// room needs GetSettingsResponse.public_rooms. Only the application can change
-	// the data of a room with a key, and an avatar that it has supplied.
+	// the data of a room with a key, and an avatar that it has supplied. Except
+	// for the owner, a member needs the role in Rules.send, too, to write a new
+	// name, display name, topic, avatar or data.
 	//
 	// Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED),
 	// NOT_ALLOWED (PERMISSION_DENIED), DIRECT_ROOM (FAILED_PRECONDITION),
@@ -523,7 +525,9 @@ type RoomServiceServer interface {
 	// Callers: the owner, and members with the role in Rules.update, by default
 	// moderators. Only the owner can change the rules. A new name for a public
 	// room needs GetSettingsResponse.public_rooms. Only the application can change
-	// the data of a room with a key, and an avatar that it has supplied.
+	// the data of a room with a key, and an avatar that it has supplied. Except
+	// for the owner, a member needs the role in Rules.send, too, to write a new
+	// name, display name, topic, avatar or data.
 	//
 	// Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED),
 	// NOT_ALLOWED (PERMISSION_DENIED), DIRECT_ROOM (FAILED_PRECONDITION),

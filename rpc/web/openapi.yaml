@@ -1220,6 +1220,8 @@ paths:
           - NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED), NOT_ALLOWED
             (PERMISSION_DENIED).
           - NO_SUCH_MESSAGE (NOT_FOUND) also for a deleted message.
+          - INVALID (INVALID_ARGUMENT) if a new reaction is neither one emoji nor a
+            reaction that the message already has.
           - LIMIT (RESOURCE_EXHAUSTED) if the message already has 32 different
             reactions or 8 reactions of the caller.
           - NOT_ACCEPTED (PERMISSION_DENIED) in a direct room whose other user
@@ -1323,7 +1325,8 @@ paths:
           - NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED).
           - NO_SUCH_MESSAGE (NOT_FOUND) also for a deleted message.
           - LIMIT (RESOURCE_EXHAUSTED) if the caller already has 1,000 saved
-            messages.
+            messages. A message does not count if it is gone, or if the caller can
+            neither read it nor get it back by joining its room or ending a block.
 
         Retry: safe.
       operationId: MessageService_SaveMessage
@@ -1575,7 +1578,9 @@ paths:
         Callers: the owner, and members with the role in Rules.update, by default
         moderators. Only the owner can change the rules. A new name for a public
         room needs GetSettingsResponse.public_rooms. Only the application can change
-        the data of a room with a key, and an avatar that it has supplied.
+        the data of a room with a key, and an avatar that it has supplied. Except
+        for the owner, a member needs the role in Rules.send, too, to write a new
+        name, display name, topic, avatar or data.
 
         Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED),
         NOT_ALLOWED (PERMISSION_DENIED), DIRECT_ROOM (FAILED_PRECONDITION),
@@ -5080,8 +5085,9 @@ definitions:
       key:
         type: string
         description: |-
-          An emoji, or another text such as ":shipit:". 1 to 32 bytes, not counting
-          variation selectors. All encodings of an emoji are one reaction: the
+          One emoji, or a reaction that the message already has. Only the application
+          and imports can add another text, such as ":shipit:", of 1 to 32 bytes, not
+          counting variation selectors. All encodings of an emoji are one reaction: the
           cluster cleans the key like a label, removes its spaces, converts it to
           NFC, and makes each emoji fully qualified (UTS 51). Responses have this
           form. A key without a visible character is INVALID.

@@ -114,7 +114,7 @@ func init() {
 			"delete messages; your own go for everybody, and received ones are hidden for you only; " +
 				"with --everybody, a moderator deletes received ones, too", changes, deleteMessages},
 		{"Messages", "hide", "ID...", "hide messages for you only", changes, hideMessages},
-		{"Messages", "react", "ID KEY [--remove]", "react with an emoji or a short text", changes, reactToMessage},
+		{"Messages", "react", "ID KEY [--remove]", "react with one emoji, or join a reaction of the message", changes, reactToMessage},
 		{"Messages", "clear_reaction", "ID KEY",
 			"as a moderator, remove a reaction of all users", changes, clearReaction},
 		{"Messages", "pin", "ID [--remove]", "pin a message for all members", changes, pinMessage},

@@ -19,12 +19,12 @@ func TestClearReaction(t *testing.T) {
 		alice.enter("create plans", "plans")
 		bob.enter("join plans", "plans")
 		alice.enter("/send #plans lunch?", "lunch?")
-		bob.enter("/react #plans:1 spam", "spam")
+		bob.enter("/react #plans:1 💩", "💩")
 
-		bob.enter("/clear_reaction #plans:1 spam", "only moderators can remove")
-		alice.enter("/search lunch --all", "lunch? spam")
+		bob.enter("/clear_reaction #plans:1 💩", "only moderators can remove")
+		alice.enter("/search lunch --all", "lunch? 💩")
 
-		alice.enter("/clear_reaction #plans:1 spam", "")
+		alice.enter("/clear_reaction #plans:1 💩", "")
 		alice.enter("/search lunch --all", "lunch?\n")
 	})
 }

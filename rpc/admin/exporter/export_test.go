@@ -97,7 +97,7 @@ func TestExport_OmitsWhatIsGone(t *testing.T) {
 		s.post("sam", client.ToThread(s.room.ID, expired.Seq), "kept: reply")
 
 		kept := s.post("sam", room, "kept: message")
-		must.Get(s.Client("ann").React(ctx, s.room.ID, kept.Seq, "gone"))
+		must.Get(s.Client("ann").React(ctx, s.room.ID, kept.Seq, "👻"))
 		question := s.attach("gone: file of the erased user")
 		must.Get(s.app.Post(ctx, room, client.Draft{Text: "gone: answer to her", ReplyTo: question.Seq}))
 		deleted := s.post("sam", room, "gone: deleted")
@@ -112,6 +112,7 @@ func TestExport_OmitsWhatIsGone(t *testing.T) {
 
 		assert.Contains(t, fmt.Sprint(collect(s.app.History(ctx, room, client.Query{}))), "gone: answer", "too late")
 		assert.NotContains(t, content, "gone")
+		assert.NotContains(t, content, "👻")
 		assert.NotContains(t, content, `"ann"`)
 		assert.Equal(t, 2, strings.Count(content, "kept"))
 	})

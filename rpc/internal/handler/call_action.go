@@ -294,6 +294,39 @@ func (s *Service) propose(ctx context.Context, c *state.Command) (*state.Result,
 	return result, nil
 }
 
+// proposeChecked is proposeCommand with a rule for users that the state does not
+// enforce. check reads the newest state, and returns an error to reject the
+// call. The rule does not apply to the application.
+//
+// The state may have changed since an earlier attempt passed the check. So a
+// rejection takes the same path as one by the application, on which a retry
+// gets the result of that attempt; see prepareProposal.
+func (s *Service) proposeChecked(
+	ctx context.Context, operationID string, payload proto.Message, check func(*state.View) error,
+) error {
+	var rejection error
+	if !byApplication(ctx) && !isRejectedRetry(ctx) {
+		if err := s.waitLinearizable(ctx); err != nil {
+			return err
+		}
+		if err := s.withQueuedView(ctx, func(v *state.View) error {
+			rejection = check(v)
+			return v.Err()
+		}); err != nil {
+			return err
+		}
+	}
+
+	if rejection != nil {
+		if operationID == "" {
+			return rejection
+		}
+		ctx = context.WithValue(ctx, hookCallKey{}, &hookCall{rejection: rejection})
+	}
+	_, err := s.proposeCommand(ctx, operationID, payload)
+	return err
+}
+
 // prepareProposal returns the command that goes into the log for c.
 //
 // If the application has rejected the call, an earlier attempt that the

@@ -326,6 +326,24 @@ func (h *testHost) connectFrom(addr string) *grpc.ClientConn {
 	return conn
 }
 
+// joinAsApplication returns a connection on which the application acts as a
+// member of a public room, as with Node.Client.
+func (h *testHost) joinAsApplication(room uint64) *grpc.ClientConn {
+	h.t.Helper()
+	h.Service.options.ReservedNames = []string{"shop"}
+	local := h.NewLocalServer()
+	h.t.Cleanup(local.Close)
+
+	conn, err := grpc.NewClient("passthrough:in-process", grpc.WithTransportCredentials(insecure.NewCredentials()),
+		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) { return local.Dial(ctx, "shop") }))
+	assert.NoError(h.t, err)
+	h.t.Cleanup(func() { assert.NoError(h.t, conn.Close()) })
+
+	join := &chatpb.JoinRoomRequest{Room: &chatpb.JoinRoomRequest_RoomId{RoomId: formatRoomID(room)}}
+	must.Get(chatpb.NewRoomServiceClient(conn).JoinRoom(h.t.Context(), join))
+	return conn
+}
+
 // withToken returns a context for calls by the user.
 func (u testUser) withToken(ctx context.Context) context.Context {
 	return metadata.AppendToOutgoingContext(ctx, authorizationKey, "Bearer "+u.token)

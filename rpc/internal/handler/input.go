@@ -103,21 +103,6 @@ func checkText(text string) error {
 	return checkSize("text", text, state.MaxText)
 }
 
-// maxReactionBytes is the largest size of a reaction without its variation
-// selectors, which the node adds itself. The longest emoji has this size.
-const maxReactionBytes = 32
-
-// checkReaction validates the key of a reaction after cleanRequest.
-func checkReaction(key string) error {
-	if key == "" {
-		return grpcerr.Invalid("key", "has no visible character; use an emoji or a short text")
-	}
-	if len(key) > state.MaxReactionKey {
-		return checkSize("key", key, maxReactionBytes)
-	}
-	return checkSize("key", strings.ReplaceAll(key, "\ufe0f", ""), maxReactionBytes)
-}
-
 // parseOperationID returns the bytes of an operation ID, which is a ULID. It
 // returns nil for an empty ID. The cluster does not detect the retries of a
 // call without an ID.

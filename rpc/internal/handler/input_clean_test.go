@@ -87,12 +87,13 @@ func TestSend_PastedText(t *testing.T) {
 }
 
 // TestReact_Limits: the limit of a key does not count variation selectors, and
-// the state accepts every key that is within that limit.
+// the state accepts every key of the application that is within that limit.
 func TestReact_Limits(t *testing.T) {
 	h := newTestHost(t, zap.NewNop())
 	alice := h.newUser("alice")
 	room := h.createLobby(alice)
 	h.mustPropose(alice.Actor, &state.SendMessage{Target: state.ToRoom(room), Text: "hello"})
+	application := chatpb.NewMessageServiceClient(h.joinAsApplication(room))
 
 	for key, ok := range map[string]bool{
 		strings.Repeat("x", 32):             true,
@@ -103,7 +104,7 @@ func TestReact_Limits(t *testing.T) {
 		"\u3164":                            false,
 	} {
 		req := &chatpb.ReactRequest{RoomId: formatRoomID(room), Seq: 1, Key: key}
-		_, err := chatpb.NewMessageServiceClient(h.conn).React(alice.withToken(t.Context()), req)
+		_, err := application.React(t.Context(), req)
 		if ok {
 			wantStatus(t, key, err, codes.OK, "")
 		} else {

@@ -266,6 +266,19 @@ func (s *Service) readMessages(
 	return messages, nil
 }
 
+// readExistingMessage returns one message. It returns ErrNoSuchMessage if the
+// message is deleted, or if readMessages omits it.
+func (s *Service) readExistingMessage(ctx context.Context, v *state.View, room, seq uint64) (*chatpb.Message, error) {
+	messages, err := s.readMessages(ctx, v, room, []uint64{seq}, math.MaxInt)
+	if err != nil {
+		return nil, err
+	}
+	if len(messages) == 0 || messages[0].DeleteTime != nil {
+		return nil, chaterr.ErrNoSuchMessage
+	}
+	return messages[0], nil
+}
+
 func (s messageService) BatchGetMessages(
 	ctx context.Context, r *chatpb.BatchGetMessagesRequest,
 ) (*chatpb.BatchGetMessagesResponse, error) {
@@ -377,59 +390,6 @@ func (s messageService) DeleteMessages(
 	command := &state.DeleteMessages{Room: id, Seqs: r.Seqs, ByApplication: byApplication(ctx)}
 	_, err = s.proposeCommand(ctx, r.OperationId, command)
 	return &chatpb.DeleteMessagesResponse{}, err
-}
-
-func (s messageService) React(ctx context.Context, r *chatpb.ReactRequest) (*chatpb.ReactResponse, error) {
-	id, err := parseRoomID(r.RoomId)
-	if err != nil {
-		return nil, err
-	}
-	if err := checkReaction(r.Key); err != nil {
-		return nil, err
-	}
-	if r.Everybody && !r.Remove {
-		return nil, grpcerr.Invalid("everybody", "needs remove; set both, or omit everybody")
-	}
-
-	command := &state.React{Room: id, Seq: r.Seq, Key: r.Key, Remove: r.Remove, Everybody: r.Everybody}
-	if _, err := s.proposeCommand(ctx, r.OperationId, command); err != nil {
-		return nil, err
-	}
-
-	message, err := s.readChangedMessage(ctx, id, r.Seq)
-	return &chatpb.ReactResponse{Message: message}, err
-}
-
-func (s messageService) ListReactions(
-	ctx context.Context, r *chatpb.ListReactionsRequest,
-) (*chatpb.ListReactionsResponse, error) {
-	size, afterID, err := parseNumberedPage(r)
-	if err != nil {
-		return nil, err
-	}
-	id, err := parseRoomID(r.RoomId)
-	if err != nil {
-		return nil, err
-	}
-
-	resp := &chatpb.ListReactionsResponse{}
-	err = s.withQueuedView(ctx, func(v *state.View) error {
-		messages, err := s.readMessages(ctx, v, id, []uint64{r.Seq}, math.MaxInt)
-		if err == nil && (len(messages) == 0 || messages[0].DeleteTime != nil) {
-			err = chaterr.ErrNoSuchMessage
-		}
-		if err != nil {
-			return err
-		}
-
-		next, err := v.Reactions(id, r.Seq, afterID, maxExaminedRecords, func(user string, keys []string) bool {
-			resp.Users = append(resp.Users, &chatpb.UserReactions{User: user, Keys: keys})
-			return len(resp.Users) < size
-		})
-		resp.NextPageToken = encodeNumberToken(r, next)
-		return err
-	})
-	return resp, err
 }
 
 func (s messageService) PinMessage(

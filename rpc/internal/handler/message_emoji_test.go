@@ -77,6 +77,14 @@ func TestReact_AllEmoji(t *testing.T) {
 	}
 }
 
+func TestIsEmoji_AllEmoji(t *testing.T) {
+	for _, e := range readEmojiForms(t) {
+		if !text.IsEmoji(text.CleanReaction(e.form)) {
+			t.Errorf("%+q is rejected", e.form)
+		}
+	}
+}
+
 // TestSearch_AllEmoji: each form of an emoji is one word, and both finds the
 // fully qualified form and is found by it.
 func TestSearch_AllEmoji(t *testing.T) {

@@ -141,7 +141,10 @@ func (s roomService) UpdateRoom(ctx context.Context, r *chatpb.UpdateRoomRequest
 		return nil, err
 	}
 
-	if _, err := s.proposeCommand(ctx, r.OperationId, command); err != nil {
+	err = s.proposeChecked(ctx, r.OperationId, command, func(v *state.View) error {
+		return v.CheckRoomTexts(callerFromContext(ctx).Account, command)
+	})
+	if err != nil {
 		return nil, explainTakenRoomName(err)
 	}
 

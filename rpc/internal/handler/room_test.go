@@ -151,3 +151,28 @@ func TestListMembers_Invited(t *testing.T) {
 		h.mustPropose(bob.Actor, &state.JoinRoom{Room: room})
 	}
 }
+
+// TestUpdateRoom_MayNotSend: a member who may change a room but may not send can
+// keep and remove its texts. The owner and the application can write new ones.
+func TestUpdateRoom_MayNotSend(t *testing.T) {
+	h := newTestHost(t, zap.NewNop())
+	alice := h.newUser("alice")
+	bob := h.newUser("bob")
+	room := h.createLobby(alice, bob)
+	rules := &state.Rules{Update: state.RoleMember, Send: state.Role(chatpb.MemberRole_MEMBER_ROLE_NOBODY)}
+	h.mustPropose(alice.Actor, &state.UpdateRoom{Room: room, Rules: rules})
+	setTopic := func(u testUser, topic string) error {
+		request := &chatpb.UpdateRoomRequest{RoomId: formatRoomID(room), Name: new("lobby"), Topic: &topic}
+		_, err := chatpb.NewRoomServiceClient(h.conn).UpdateRoom(u.withToken(t.Context()), request)
+		return err
+	}
+
+	wantStatus(t, "the owner", setTopic(alice, "closed"), codes.OK, "")
+	wantStatus(t, "a new topic", setTopic(bob, "open"), codes.PermissionDenied, "NOT_ALLOWED")
+	wantStatus(t, "the same topic", setTopic(bob, "closed"), codes.OK, "")
+	wantStatus(t, "no topic", setTopic(bob, ""), codes.OK, "")
+
+	application := chatpb.NewRoomServiceClient(h.joinAsApplication(room))
+	_, err := application.UpdateRoom(t.Context(), &chatpb.UpdateRoomRequest{RoomId: formatRoomID(room), Topic: new("open")})
+	wantStatus(t, "the application", err, codes.OK, "")
+}

@@ -1,9 +1,12 @@
 package text
 
 import (
+	"regexp"
+	"slices"
 	"strings"
 	"unicode"
 
+	"github.com/clipperhouse/uax29/v2/graphemes"
 	"go.mau.fi/util/variationselector"
 	"golang.org/x/text/unicode/norm"
 )
@@ -20,6 +23,61 @@ const (
 func isTag(r rune) bool { return firstTag <= r && r <= cancelTag }
 
 func isSkinTone(r rune) bool { return 0x1f3fb <= r && r <= 0x1f3ff }
+
+// isPictograph reports whether a character has the property
+// Extended_Pictographic, which includes the code points that Unicode reserves
+// for future emoji.
+func isPictograph(r rune) bool {
+	// No library exports the property. But only such a character forms one
+	// cluster with a joiner and an emoji (UAX 29, GB11).
+	probe := string(r) + "\u200d😀"
+	return graphemes.FromString(probe).First() == probe
+}
+
+// maxJoinedEmoji is the number of pictographs in the longest emoji, such as a
+// family. A device draws an unknown sequence as its separate parts.
+const maxJoinedEmoji = 4
+
+// emojiWithoutPictograph matches the emoji that are not made of pictographs
+// and joiners.
+var emojiWithoutPictograph = regexp.MustCompile(`^(?:` +
+	`[0-9#*]\x{20e3}|` + // a keycap
+	`[\x{1f3fb}-\x{1f3ff}]|` + // a skin tone
+	`[\x{1f1e6}-\x{1f1ff}]{2}|` + // the flag of a country
+	`\x{1f3f4}[\x{e0061}-\x{e007a}]{2}[\x{e0030}-\x{e0039}\x{e0061}-\x{e007a}]{1,4}\x{e007f}` + // the flag of a region
+	`)$`)
+
+// IsEmoji reports whether s is exactly one emoji. It checks the shape (UTS 51,
+// section 1.4) instead of a list, because phones have newer emoji than a node.
+func IsEmoji(s string) bool {
+	s = variationselector.Remove(s)
+	if emojiWithoutPictograph.MatchString(s) {
+		return true
+	}
+
+	parts := strings.Split(s, string(zeroWidthJoiner))
+	if len(parts) == 1 {
+		return isTonedPictograph(s)
+	}
+
+	isInvalid := func(part string) bool { return !isTonedPictograph(part) || strings.ContainsFunc(part, depictsLetters) }
+	return len(parts) <= maxJoinedEmoji && !slices.ContainsFunc(parts, isInvalid)
+}
+
+// isTonedPictograph reports whether s is one pictograph with an optional skin
+// tone.
+func isTonedPictograph(s string) bool {
+	r := []rune(s)
+	hasTone := len(r) == 2 && isSkinTone(r[1])
+	return (len(r) == 1 || hasTone) && isPictograph(r[0])
+}
+
+// depictsLetters reports whether a pictograph is a picture of letters, such as
+// 🅰 or ™. No emoji joins them, and a sequence of them would spell a word.
+func depictsLetters(r rune) bool {
+	isEnclosed := 0x1f100 <= r && r <= 0x1f2ff
+	return isEnclosed || r == '©' || r == '®' || !norm.NFKC.IsNormalString(string(r))
+}
 
 // emojiVariants replaces the sequences that keyboards offer as variants of one
 // emoji (UTS 51, section 2). Its input has no skin tones and no selectors.

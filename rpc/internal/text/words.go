@@ -69,10 +69,7 @@ func charClassOf(r rune) charClass {
 // isEmojiPart reports whether a character is an emoji or occurs in the
 // composition of one (UTS 51, section 1.4).
 func isEmojiPart(r rune) bool {
-	// No library exports the property Extended_Pictographic. But only such a
-	// character forms one cluster with a joiner and an emoji (UAX 29, GB11).
-	probe := string(r) + "\u200d😀"
-	return graphemes.FromString(probe).First() == probe || unicode.Is(unicode.Regional_Indicator, r) ||
+	return isPictograph(r) || unicode.Is(unicode.Regional_Indicator, r) ||
 		r == zeroWidthJoiner || r == keycap || isTag(r) || isSkinTone(r)
 }
 
