@@ -323,3 +323,42 @@ func (v *View) SavedMessages(account uint64, after SavedMessage, limit int) (sav
 	})
 	return saved, v.err
 }
+
+// LostSavedMessage returns a saved message that an account cannot get back by
+// itself, or the zero value. It prefers a message that is gone for good to one
+// that a moderator could show to the account again.
+func (v *View) LostSavedMessage(account uint64) (lost SavedMessage, err error) {
+	saved, _ := v.SavedMessages(account, SavedMessage{}, MaxSaved) // v.err has the error
+	for _, m := range saved {
+		if v.isGone(m) || v.isHidden(account, m.Room, m.Seq) {
+			return m, v.err
+		}
+		if lost.Room == 0 && v.isLockedOut(account, m) {
+			lost = m
+		}
+	}
+	return lost, v.err
+}
+
+// isGone reports whether a message has expired, or was deleted by itself or
+// with its room.
+func (v *View) isGone(m SavedMessage) bool {
+	rec := v.room(m.Room)
+	if rec == nil || rec.DeleteTimeMs != 0 || v.parentOf(rec).GetDeleteTimeMs() != 0 {
+		return true
+	}
+	return m.Seq < firstSeq(rec) || v.message(m.Room, m.Seq).GetDeleteTimeMs() != 0
+}
+
+// isLockedOut reports whether an account can neither read a message nor join
+// its room again.
+func (v *View) isLockedOut(account uint64, m SavedMessage) bool {
+	if a, rejection := v.access(account, m.Room); rejection == nil {
+		return m.Seq < a.firstReadable()
+	}
+
+	room := cmp.Or(v.room(m.Room).GetParent(), m.Room)
+	rec := v.room(room)
+	member := v.member(account, room)
+	return !isVisible(rec, member) || member.GetRole() == RoleBanned || rec.Rules.GetHideHistory()
+}

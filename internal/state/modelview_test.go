@@ -128,7 +128,8 @@ func (m *model) checkRoles(h *harness, v *View, id uint64) {
 	for role := RoleBanned; role <= RoleOwner; role++ {
 		var want, got []uint64
 		for account, member := range m.rooms[id].members {
-			if member.role == role && role != RoleNone {
+			isGone := role < RoleReader && m.accounts[account].deleted
+			if member.role == role && role != RoleNone && !isGone {
 				want = append(want, account)
 			}
 		}

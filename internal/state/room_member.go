@@ -377,6 +377,9 @@ func (w *Viewer) SearchMembers(
 		}
 
 		member := v.memberView(rec, account, m)
+		if m.Left && member.Name == "" { // the ban or the invitation of a deleted account
+			return true
+		}
 		if hidesAudience && account != w.account { // the marker would show when the member is reading
 			member.ReadSeq = 0
 		}

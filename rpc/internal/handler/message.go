@@ -403,17 +403,6 @@ func (s messageService) PinMessage(
 	return &chatpb.PinMessageResponse{}, err
 }
 
-func (s messageService) SaveMessage(
-	ctx context.Context, r *chatpb.SaveMessageRequest,
-) (*chatpb.SaveMessageResponse, error) {
-	id, err := parseRoomID(r.RoomId)
-	if err != nil {
-		return nil, err
-	}
-	_, err = s.proposeCommand(ctx, r.OperationId, &state.SaveMessage{Room: id, Seq: r.Seq, Remove: r.Remove})
-	return &chatpb.SaveMessageResponse{}, err
-}
-
 func (s messageService) ReportMessage(
 	ctx context.Context, r *chatpb.ReportMessageRequest,
 ) (*chatpb.ReportMessageResponse, error) {
@@ -427,43 +416,6 @@ func (s messageService) ReportMessage(
 
 	_, err = s.proposeCommand(ctx, r.OperationId, &state.ReportMessage{Room: id, Seq: r.Seq, Reason: r.Reason})
 	return &chatpb.ReportMessageResponse{}, err
-}
-
-func (s messageService) ListSavedMessages(
-	ctx context.Context, r *chatpb.ListSavedMessagesRequest,
-) (*chatpb.ListSavedMessagesResponse, error) {
-	size, err := parsePageSize(r.PageSize)
-	if err != nil {
-		return nil, err
-	}
-	after, err := decodeCursor[state.SavedMessage](r)
-	if err != nil {
-		return nil, err
-	}
-
-	resp := &chatpb.ListSavedMessagesResponse{}
-	err = s.withQueuedView(ctx, func(v *state.View) error {
-		saved, err := v.SavedMessages(callerFromContext(ctx).Account, after, min(size, maxBatch))
-		if err != nil {
-			return err
-		}
-
-		for _, m := range saved {
-			messages, err := s.readMessages(ctx, v, m.Room, []uint64{m.Seq}, math.MaxInt)
-			if err != nil && !errors.Is(err, chaterr.ErrNoSuchRoom) && !errors.Is(err, chaterr.ErrNotMember) {
-				return err
-			}
-			if len(messages) > 0 && messages[0].DeleteTime == nil {
-				resp.Messages = append(resp.Messages, messages[0])
-			}
-		}
-
-		if len(saved) == min(size, maxBatch) {
-			resp.NextPageToken = encodeCursor(r, saved[len(saved)-1])
-		}
-		return nil
-	})
-	return resp, err
 }
 
 // maxPageBytes is the size at which a page of messages, rooms or exported

@@ -152,6 +152,27 @@ func TestListMembers_Invited(t *testing.T) {
 	}
 }
 
+// TestListMembers_DeletedAccount: the ban or the invitation of a deleted account
+// is not listed, because nobody could end it.
+func TestListMembers_DeletedAccount(t *testing.T) {
+	for _, role := range []state.Role{state.RoleBanned, state.RoleInvited} {
+		h := newTestHost(t, zap.NewNop())
+		alice := h.newUser("alice")
+		room := h.createLobby(alice)
+		for _, name := range []string{"gone", "eve"} {
+			h.newUser(name)
+			h.mustPropose(alice.Actor, &state.SetRole{Room: room, Name: name, Role: role})
+		}
+		h.mustPropose(state.Actor{}, &state.AdminDeleteAccount{Name: "gone"})
+
+		request := &chatpb.ListMembersRequest{RoomId: formatRoomID(room), Role: chatpb.MemberRole(role), PageSize: 1}
+		resp, err := chatpb.NewRoomServiceClient(h.conn).ListMembers(alice.withToken(t.Context()), request)
+		if err != nil || len(resp.Members) != 1 || resp.Members[0].Name != "eve" {
+			t.Errorf("%v: got %v, %v, want eve", role, resp, err)
+		}
+	}
+}
+
 // TestUpdateRoom_MayNotSend: a member who may change a room but may not send can
 // keep and remove its texts. The owner and the application can write new ones.
 func TestUpdateRoom_MayNotSend(t *testing.T) {
