@@ -2,12 +2,11 @@ package browsertest
 
 import (
 	"fmt"
-	"strings"
 	"testing"
 )
 
 // TestEmoji: the picker works by keyboard, remembers the skin tone and recent
-// emoji, and accepts a short text. The field replaces shortcodes.
+// emoji, and offers no text. The field replaces shortcodes.
 func TestEmoji(t *testing.T) {
 	pages.enter(t)
 	ann, ben, room := newPair(t)
@@ -51,9 +50,25 @@ func TestEmoji(t *testing.T) {
 	tab.hover(".message", "shipped")
 	tab.click(".actions button", "Add reaction")
 	open(".menu [title='More reactions']", "")
-	tab.insertText(strings.Repeat("x", 33))
+	tab.insertText("shop-help.example")
 	tab.sees("chat-emoji-picker [role=status]", "No emoji")
-	tab.misses(selected, "")
-	tab.fill("chat-emoji-picker input", "LGTM")
-	tab.sees("[part=reaction]", "LGTM")
+	tab.misses("chat-emoji-picker [role=option]", "")
+	tab.press("Enter")
+	tab.fill("chat-emoji-picker input", "parrot")
+	tab.sees("[part=reaction]", "🦜")
+	tab.expect(`$$("[part=reaction]").length`, "1")
+}
+
+// TestEmoji_ImportedReaction: a user joins and leaves a reaction that is a text.
+func TestEmoji_ImportedReaction(t *testing.T) {
+	pages.enter(t)
+	ann, ben, room := newPair(t)
+	room.importReaction(ben, "shipped", ":parrot:")
+
+	tab := ann.open(room.tag())
+	for _, count := range []int{2, 1} {
+		tab.click("[part=reaction]", ":parrot:")
+		tab.waitFor(`ui.session.mirror.get(%q).last.reactions[0].count === %dn`, room.ID, count)
+		tab.sees("[part=reaction]", fmt.Sprint(":parrot: ", count))
+	}
 }

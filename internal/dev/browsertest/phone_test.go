@@ -4,8 +4,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/alecthomas/assert/v2"
-
 	"example.com/chat/rpc/client"
 )
 
@@ -15,13 +13,12 @@ func TestRoom_Phone(t *testing.T) {
 	pages.enter(t)
 	ann, ben, room := newPair(t)
 	ben.setDisplayName(strings.Repeat("W", 60))
+	accents := strings.Repeat("a"+strings.Repeat("\u0301", 40), 12)
+	room.importReaction(ben, accents, strings.Repeat("W", 30))
 	long := strings.Repeat("long_", 29)
 	file := client.Attachment{URI: "https://example.com/1", Name: long}
 	ben.sendDraft(client.ToRoom(room.ID), client.Draft{Text: long, Attachments: []client.Attachment{file}})
-	accents := ben.send(room, strings.Repeat("a"+strings.Repeat("\u0301", 40), 12))
-	_, err := ben.React(t.Context(), room.ID, accents, strings.Repeat("W", 30))
-	assert.NoError(t, err)
-	root := ben.sendDraft(client.ToRoom(room.ID), client.Draft{Text: "?", ReplyTo: 1})
+	root := ben.sendDraft(client.ToRoom(room.ID), client.Draft{Text: "?", ReplyTo: 2})
 
 	tab := ann.openRoom(room, pageOptions{phone: true})
 	tab.setSize(320, 400)

@@ -329,6 +329,19 @@ func (r testRoom) fill(n int, senders ...testUser) {
 	r.importMessages(messages...)
 }
 
+// importReaction imports a message into a room without messages. Its sender has
+// reacted with a key that users could not add, such as a word.
+func (r testRoom) importReaction(sender testUser, text, key string) {
+	r.site.t.Helper()
+	r.importMessages(&adminpb.ImportedMessage{
+		Id:         "reacted",
+		Sender:     sender.name,
+		Text:       text,
+		CreateTime: timestamppb.Now(),
+		Reactions:  []*adminpb.ImportedReaction{{Key: key, Users: []string{sender.name}}},
+	})
+}
+
 // importMessages is like fill for any messages, such as those of another year.
 func (r testRoom) importMessages(messages ...*adminpb.ImportedMessage) {
 	t := r.site.t

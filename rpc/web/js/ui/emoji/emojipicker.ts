@@ -4,13 +4,11 @@ import { isComposing } from "../core/input.ts";
 import { addRecent, listGroup, listRecent, lookUp, search, setSkinTone, skinTone, type Choice } from "./emojitable.ts";
 import { t, type Strings } from "../core/locale.ts";
 import { openPopover } from "../widgets/menu.ts";
-import { isolate } from "../core/person.ts";
 
 export { lookUp, search }; // Two lazy modules must not share the table.
 
 const columns = 8;
 const maxResults = 160;
-const maxTextBytes = 32; // the limit of a reaction
 
 /** The titles and signs of the groups of emojidata.ts. */
 const categories: [keyof Strings, string][] = [
@@ -122,14 +120,6 @@ class EmojiPicker extends ChatElement {
       -webkit-user-select: none;
       user-select: none;
     }
-    chat-emoji-picker [role="option"].typed {
-      grid-column: 1 / -1;
-      margin-top: 4px;
-      padding-inline: 8px;
-      font-size: inherit;
-      text-align: start;
-      text-overflow: ellipsis;
-    }
     chat-emoji-picker [aria-selected="true"] {
       background: var(--tint);
       box-shadow: inset 0 0 0 1px var(--accent);
@@ -167,7 +157,7 @@ class EmojiPicker extends ChatElement {
   #query = "";
   #category = 0;
   #sections: [title: keyof Strings, Choice[]][] = [];
-  #choices: Choice[] = []; // A typed text has no shortcode.
+  #choices: Choice[] = [];
 
   connectedCallback() {
     super.connectedCallback();
@@ -191,11 +181,8 @@ class EmojiPicker extends ChatElement {
   }
 
   #list() {
-    const text = this.#query.replace(/\s/g, ""); // as the cluster does
-    if (text) {
-      const found = search(this.#query).slice(0, maxResults);
-      const isShort = new TextEncoder().encode(text).length <= maxTextBytes && text !== found[0]?.emoji;
-      this.#sections = [["emojiFound", isShort ? [...found, { emoji: text, shortcode: "" }] : found]];
+    if (this.#query) {
+      this.#sections = [["emojiFound", search(this.#query).slice(0, maxResults)]];
     } else {
       this.#sections = [[categories[this.#category][0], listGroup(this.#category)]];
       if (this.#category === 0) this.#sections.unshift(["emojiRecent", listRecent()]);
@@ -209,7 +196,6 @@ class EmojiPicker extends ChatElement {
 
   protected render() {
     const { shortcode } = this.#choices[this.active] ?? {};
-    const isEmpty = !this.#choices[0]?.shortcode;
 
     return html`<div class="top">
         <input class="field" dir="auto" role="combobox" aria-expanded=${this.#choices.length > 0}
@@ -227,7 +213,7 @@ class EmojiPicker extends ChatElement {
         ${this.#choices.length ? this.#renderSections() : nothing}
       </div>
       <div class="preview ellipsis">
-        <span role="status">${isEmpty ? t("emojiNotFound") : nothing}</span>
+        <span role="status">${this.#choices.length ? nothing : t("emojiNotFound")}</span>
         <bdi dir="ltr">${shortcode ? `:${shortcode}:` : nothing}</bdi>
       </div>`;
   }
@@ -246,10 +232,9 @@ class EmojiPicker extends ChatElement {
 
   #renderSections() {
     let i = -1; // the index in #choices
-    const renderChoice = ({ emoji, shortcode }: Choice) => {
+    const renderChoice = ({ emoji }: Choice) => {
       i++;
-      return html`<div role="option" id="emoji-${i}" class=${shortcode ? "" : "typed"} aria-selected=${i === this.active}
-        >${shortcode ? emoji : t("emojiText", { text: isolate(emoji) })}</div>`;
+      return html`<div role="option" id="emoji-${i}" aria-selected=${i === this.active}>${emoji}</div>`;
     };
 
     return this.#sections.map(
@@ -301,7 +286,7 @@ class EmojiPicker extends ChatElement {
   #choose(index: number) {
     const choice = this.#choices[index];
     if (!choice) return;
-    if (choice.shortcode) addRecent(choice.shortcode);
+    addRecent(choice.shortcode);
     this.hidePopover();
     this.resolve(choice.emoji);
   }

@@ -182,7 +182,6 @@ export default {
   emojiSearch: "البحث عن رمز تعبيري",
   emojiSmileys: "الوجوه",
   emojiSymbols: "الرموز",
-  emojiText: "استخدام النص «{text}»",
   linkRejected: "لا يمكن فتح هذا الرابط.",
   nextPhoto: "الصورة التالية",
   notAnImage: "هذا الملف ليس صورة يمكن للمتصفح قراءتها. اختر ملف JPEG أو PNG.",

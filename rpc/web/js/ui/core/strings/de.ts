@@ -140,7 +140,6 @@ export default {
   emojiSearch: "Emoji suchen",
   emojiSmileys: "Smileys",
   emojiSymbols: "Symbole",
-  emojiText: "Den Text „{text}“ verwenden",
   linkRejected: "Dieser Link kann nicht geöffnet werden.",
   nextPhoto: "Nächstes Foto",
   notAnImage: "Der Browser kann diese Datei nicht als Bild lesen. Wählen Sie eine JPEG- oder PNG-Datei.",

@@ -141,7 +141,6 @@ export const en = {
   emojiSearch: "Search emoji",
   emojiSmileys: "Smileys",
   emojiSymbols: "Symbols",
-  emojiText: "Use the text “{text}”",
   linkRejected: "This link cannot be opened.",
   nextPhoto: "Next photo",
   notAnImage: "This image format is not supported. Choose a JPEG or PNG file.",

@@ -144,7 +144,6 @@ export default {
   emojiSearch: "Buscar emojis",
   emojiSmileys: "Caras",
   emojiSymbols: "Símbolos",
-  emojiText: "Usar el texto «{text}»",
   linkRejected: "No se puede abrir este enlace.",
   nextPhoto: "Foto siguiente",
   notAnImage: "Este archivo no es una imagen que el navegador pueda leer. Elige un archivo JPEG o PNG.",

@@ -148,7 +148,6 @@ export default {
   emojiSearch: "Rechercher un emoji",
   emojiSmileys: "Smileys",
   emojiSymbols: "Symboles",
-  emojiText: "Utiliser le texte « {text} »",
   linkRejected: "Impossible d’ouvrir ce lien.",
   nextPhoto: "Photo suivante",
   notAnImage: "Ce fichier n’est pas une image lisible par le navigateur. Choisissez un fichier JPEG ou PNG.",

@@ -140,7 +140,6 @@ export default {
   emojiSearch: "絵文字を検索",
   emojiSmileys: "スマイリー",
   emojiSymbols: "記号",
-  emojiText: "テキスト「{text}」を使う",
   linkRejected: "このリンクは開けません。",
   nextPhoto: "次の写真",
   notAnImage: "ブラウザで読み込める画像ではありません。JPEGまたはPNGファイルを選択してください。",

@@ -144,7 +144,6 @@ export default {
   emojiSearch: "Pesquisar emojis",
   emojiSmileys: "Carinhas",
   emojiSymbols: "Símbolos",
-  emojiText: "Usar o texto “{text}”",
   linkRejected: "Não é possível abrir este link.",
   nextPhoto: "Próxima foto",
   notAnImage: "Este arquivo não é uma imagem que o navegador consiga ler. Escolha um arquivo JPEG ou PNG.",

@@ -140,7 +140,6 @@ export default {
   emojiSearch: "搜索表情",
   emojiSmileys: "笑脸",
   emojiSymbols: "符号",
-  emojiText: "使用文字“{text}”",
   linkRejected: "无法打开此链接。",
   nextPhoto: "下一张",
   notAnImage: "此文件不是浏览器可读取的图片。请选择JPEG或PNG文件。",
