@@ -154,3 +154,46 @@ func TestHostRoom_SharedHistory(t *testing.T) {
 	tab.sees(".beginning", "")
 	tab.misses(".beginning", "who are added")
 }
+
+// TestHostRoom_WithoutTitle: the other members name a room without a title. No
+// text, label or field has its key or the ID of a user.
+func TestHostRoom_WithoutTitle(t *testing.T) {
+	pages.enter(t)
+	s := startSite(t, hostUsers(nil))
+	host := s.node.Admin()
+	for id, name := range map[string]string{"Xk3Pa": "Ann", "Xk3Pb": "Bob", "Xk3Pc": "Cat"} {
+		assert.NoError(t, host.EnsureUser(t.Context(), admin.User{ID: id, DisplayName: name}))
+	}
+	ann, bob := s.newUserNamed("Xk3Pa"), s.newUserNamed("Xk3Pb")
+	match := admin.Room{Key: "match:Xk3P", Members: []string{ann.name, bob.name}, Rules: &client.Rules{Update: client.RoleMember}}
+	room := testRoom{must.Get(host.EnsureRoom(t.Context(), match)), s}
+	bob.send(room, "hello")
+
+	tab := ann.open(room.appTag(), pageOptions{script: `addEventListener("chat-title", (e) => (document.title = e.detail.title))`})
+	isCalled := func(title, initial, placeholder string) {
+		t.Helper()
+		for _, place := range []string{".beginning b", "[part=header] .name", "[part~=room-entry] .label"} {
+			tab.sees(place, title)
+		}
+		tab.waitFor(`[document.title, $("textarea").placeholder].join().replace(/\p{Bidi_Control}/gu, "") === %q`, title+","+placeholder)
+		tab.expect(`$("[part=header] .avatar").textContent`, initial)
+		tab.expect(`$$("*").flatMap((e) => [e.innerText, e.title, e.ariaLabel, e.placeholder, e.value]).filter((s) => /Xk3P/.test(s))`, "")
+	}
+	isCalled("Bob", "B", "Message Bob")
+
+	tab.click("button", "Search messages")
+	tab.fill("chat-panel input", "hello")
+	tab.sees("chat-panel .jump", "")
+	isCalled("Bob", "B", "Message Bob")
+
+	match.Members = []string{"Xk3Pc"}
+	must.Get(host.EnsureRoom(t.Context(), match))
+	tab.sees("[part=header]", "3 members")
+	tab.waitFor(`/Bob.* and .*Cat|Cat.* and .*Bob/.test(document.title)`)
+
+	assert.NoError(t, host.RemoveMembers(t.Context(), room.ID, bob.name, "Xk3Pc"))
+	tab.click("[part=header] .title", "")
+	tab.click("chat-details button", "Rename")
+	tab.sees("dialog [name=name]", "")
+	isCalled("Conversation", "C", "Write a message")
+}

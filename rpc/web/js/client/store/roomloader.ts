@@ -168,9 +168,10 @@ export class RoomLoader {
     });
   }
 
-  /** reloadNaming reads the direct rooms and the messages that name some users. */
+  /** reloadNaming reads the rooms and the messages that name some users. */
   reloadNaming(users: string[]): Promise<void> {
-    for (const { key, room } of this.#store.rooms) if (users.includes(room.peer)) this.reload(key);
+    for (const { key, room } of this.#store.rooms)
+      if ([room.peer, ...room.otherMembers].some((user) => users.includes(user))) this.reload(key);
     return this.#tasks.run(() => this.#messages.reloadNaming(users));
   }
 

@@ -242,7 +242,8 @@ export class Composer extends ChatElement implements ComposerElement {
   #describeTarget(): string {
     const room = parentRoom(this.key);
     if (!room) return t("loading");
-    return room.id === this.key ? t("sendTo", { name: isolate(addressee(room)) }) : t("sendToThread");
+    if (room.id !== this.key) return t("sendToThread");
+    return addressee(room) ? t("sendTo", { name: isolate(addressee(room)) }) : t("sendToRoom");
   }
 
   /** #describeRejection says why the user cannot write here, or returns "". */

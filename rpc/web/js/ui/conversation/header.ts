@@ -125,9 +125,9 @@ export function renderRoomHeader(room: Room, hasBack: boolean) {
   </header>`;
 }
 
-/** A small room of the application names its members. */
-const describeMembers = ({ key, members, otherMembers }: Room) =>
-  key && (otherMembers.length || members < 2)
+/** A small room of the application names its members, unless its title does. */
+const describeMembers = ({ key, displayName, members, otherMembers }: Room) =>
+  key && displayName && (otherMembers.length || members < 2)
     ? formatList(otherMembers.map(nameText))
     : t("memberCount", { count: members });
 

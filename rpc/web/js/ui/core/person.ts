@@ -23,10 +23,9 @@ export const isHostGuest = (user: string) => profile(user)?.kind === AccountKind
 /**
  * hasID reports whether the name of a user is an ID from the application, which
  * the elements never show. Until the profile of the user is loaded, the account
- * of the page's own user decides.
+ * of the page's own user decides. Without either, any name may be an ID.
  */
-export const hasID = (user: string) =>
-  !!user && ((profile(user) ?? profile(session.user))?.nameIsId ?? session.mirror.state === "loading");
+export const hasID = (user: string) => !!user && ((profile(user) ?? profile(session.user))?.nameIsId ?? true);
 
 /**
  * displayName returns the display name of an account without the characters
@@ -142,8 +141,9 @@ export function renderFace(id: string, label: string, picture: Picture = {}, pre
   let hash = 7;
   for (const c of id) hash = (hash * 31 + c.codePointAt(0)!) % 9973;
   const hue = (hash * 137.5) % 360; // neighboring numbers get distant colors
+  const initial = /\P{Bidi_Control}/u.exec(label)?.[0].toUpperCase();
   return html`<span class="avatar" part="avatar" aria-hidden="true" data-presence=${presence}
-    ${style({ "--hue": hue })}>${[...label][0]?.toUpperCase()}${keyed(picture.avatarUri, renderPicture(picture))}</span>`;
+    ${style({ "--hue": hue })}>${initial}${keyed(picture.avatarUri, renderPicture(picture))}</span>`;
 }
 
 /**

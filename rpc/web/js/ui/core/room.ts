@@ -2,13 +2,27 @@ import { AccountKind, MemberRole, reason, RoomKind, type Room } from "chat-clien
 import { html, nothing } from "lit";
 import { hostOf } from "./element.ts";
 import { icon } from "./icons.ts";
-import { nameText, renderAvatar, renderFace, renderName } from "./person.ts";
+import { t } from "./locale.ts";
+import { listNames, nameText, renderAvatar, renderFace, renderName } from "./person.ts";
 import { session } from "./session.ts";
 
 export const isDirect = (room: Room) => room.kind === RoomKind.DIRECT;
 
-/** title returns the name of a room for display. */
-export const title = (room: Room) => (isDirect(room) ? nameText(room.peer) : room.displayName || room.name);
+/**
+ * givenTitle returns the title that somebody has given to a room, or "". The
+ * name of a room of the application is its key, which users never see.
+ */
+export const givenTitle = (room: Room) => room.displayName || (room.key ? "" : room.name);
+
+/**
+ * title returns the name of a room for display. The other members name a room
+ * that has no title.
+ */
+export function title(room: Room): string {
+  if (givenTitle(room)) return givenTitle(room);
+  if (isDirect(room) || partnerOf(room)) return nameText(partnerOf(room));
+  return listNames(room.otherMembers) || t("unnamedRoom");
+}
 
 /**
  * partnerOf returns the one person with whom the user talks in a direct room or
@@ -21,12 +35,12 @@ export function partnerOf({ peer, otherMembers }: Room): string {
 }
 
 /**
- * addressee returns the name of the partner, or else the title of the room. A
+ * addressee returns the name of the partner, or else the given title, or "". A
  * title that is only the name of the room gets its sign, as in "#launch".
  */
 export function addressee(room: Room): string {
   if (partnerOf(room)) return nameText(partnerOf(room));
-  return room.name && !room.displayName ? `#${room.name}` : title(room);
+  return room.displayName || (givenTitle(room) && `#${room.name}`);
 }
 
 /**

@@ -44,7 +44,8 @@ export async function alertUser(mirror: Mirror, first: News) {
   if (!news || !isCurrent(mirror) || isOutdated(news)) return;
 
   const m = news.message;
-  const [isElected] = await Promise.all([elect(m, rank(r)), loadNames([m.sender])]);
+  const named = [m.sender, ...(parentRoom(r.key)?.otherMembers ?? [])];
+  const [isElected] = await Promise.all([elect(m, rank(r)), loadNames(named)]);
   if (!isElected || !isCurrent(mirror) || isHandled(m)) return;
 
   markHandled(m);

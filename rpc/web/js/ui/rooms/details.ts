@@ -11,7 +11,7 @@ import type { MenuItem } from "../widgets/menu.ts";
 import { openPanel, panelOf } from "../widgets/panel.ts";
 import { isolate, presenceText, renderName } from "../core/person.ts";
 import { blockItem } from "../account/privacy.ts";
-import { hasRoomList, isDirect, may, renderSign, title, withRoomName } from "../core/room.ts";
+import { givenTitle, hasRoomList, isDirect, may, renderSign, title, withRoomName } from "../core/room.ts";
 import { changeRules } from "./rules.ts";
 import { session } from "../core/session.ts";
 
@@ -118,7 +118,7 @@ class Details extends ChatElement {
 
     return html`<header>
         ${renderSign(room)}
-        <h3>${isDirect(room) ? renderName(room.peer) : html`<bdi>${room.displayName || room.name}</bdi>`}</h3>
+        <h3>${isDirect(room) ? renderName(room.peer) : html`<bdi>${title(room)}</bdi>`}</h3>
         <p class="kind">${describeKind(room)}</p>
         ${room.topic ? html`<p class="topic" dir="auto">${room.topic}</p>` : nothing}
       </header>
@@ -150,9 +150,9 @@ class Details extends ChatElement {
   }
 
   #rename(room: Room) {
-    const old = room.displayName || room.name;
+    const old = givenTitle(room);
     const fields = [
-      { name: "name", label: t("renameName"), value: old, required: true },
+      { name: "name", label: t("renameName"), value: old, required: !!old },
       { name: "topic", label: t("renameTopic"), value: room.topic },
     ];
 

@@ -30,6 +30,7 @@ export default {
     other: "{count} شخص آخر",
   },
   system: "تنبيه",
+  unnamedRoom: "محادثة",
   unnamedUser: "مستخدم بلا اسم",
 
   // Notifications
@@ -242,6 +243,7 @@ export default {
   replyingToEarlier: "رد على رسالة سابقة",
   send: "إرسال",
   sendTo: "رسالة إلى {name}",
+  sendToRoom: "اكتب رسالة",
   sendToThread: "الرد في السلسلة",
   slowModeMinutes: "الوضع البطيء: يمكنك الإرسال مجددًا بعد {count} د.",
   slowModeSeconds: "الوضع البطيء: يمكنك الإرسال مجددًا بعد {count} ث.",

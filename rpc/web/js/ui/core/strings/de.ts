@@ -23,6 +23,7 @@ export default {
   online: "online",
   others: { one: "{count} weitere Person", other: "{count} weitere" },
   system: "Hinweis",
+  unnamedRoom: "Unterhaltung",
   unnamedUser: "Person ohne Namen",
 
   // Notifications
@@ -196,6 +197,7 @@ export default {
   replyingToEarlier: "Antwort auf eine frühere Nachricht",
   send: "Senden",
   sendTo: "Nachricht an {name}",
+  sendToRoom: "Nachricht schreiben",
   sendToThread: "Im Thread antworten",
   slowModeMinutes: "Langsamer Modus: Sie können in {count} Min. wieder senden.",
   slowModeSeconds: "Langsamer Modus: Sie können in {count} Sek. wieder senden.",

@@ -24,6 +24,7 @@ export const en = {
   online: "online",
   others: { one: "{count} other", other: "{count} others" },
   system: "Notice",
+  unnamedRoom: "Conversation",
   unnamedUser: "Unnamed user",
 
   // Notifications
@@ -194,6 +195,7 @@ export const en = {
   replyingToEarlier: "Replying to an earlier message",
   send: "Send",
   sendTo: "Message {name}",
+  sendToRoom: "Write a message",
   sendToThread: "Reply in thread",
   slowModeMinutes: "Slow mode: you can send again in {count} min.",
   slowModeSeconds: "Slow mode: you can send again in {count} s.",

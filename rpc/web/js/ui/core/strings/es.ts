@@ -23,6 +23,7 @@ export default {
   online: "en línea",
   others: { one: "{count} persona más", many: "{count} de personas más", other: "{count} personas más" },
   system: "Aviso",
+  unnamedRoom: "Conversación",
   unnamedUser: "Usuario sin nombre",
 
   // Notifications
@@ -197,6 +198,7 @@ export default {
   replyingToEarlier: "Respondiendo a un mensaje anterior",
   send: "Enviar",
   sendTo: "Mensaje para {name}",
+  sendToRoom: "Escribe un mensaje",
   sendToThread: "Responder en el hilo",
   slowModeMinutes: "Modo lento: podrás volver a enviar en {count} min.",
   slowModeSeconds: "Modo lento: podrás volver a enviar en {count} s.",

@@ -23,6 +23,7 @@ export default {
   online: "en ligne",
   others: { one: "{count} autre", many: "{count} d’autres", other: "{count} autres" },
   system: "Information",
+  unnamedRoom: "Conversation",
   unnamedUser: "Utilisateur sans nom",
 
   // Notifications
@@ -201,6 +202,7 @@ export default {
   replyingToEarlier: "En réponse à un message précédent",
   send: "Envoyer",
   sendTo: "Écrire à {name}",
+  sendToRoom: "Écrire un message",
   sendToThread: "Répondre dans le fil",
   slowModeMinutes: "Mode lent : prochain envoi possible dans {count} min.",
   slowModeSeconds: "Mode lent : prochain envoi possible dans {count} s.",

@@ -23,6 +23,7 @@ export default {
   online: "オンライン",
   others: "他{count}人",
   system: "お知らせ",
+  unnamedRoom: "会話",
   unnamedUser: "名前のないユーザー",
 
   // Notifications
@@ -193,6 +194,7 @@ export default {
   replyingToEarlier: "以前のメッセージに返信",
   send: "送信",
   sendTo: "{name}へのメッセージ",
+  sendToRoom: "メッセージを入力",
   sendToThread: "スレッドで返信",
   slowModeMinutes: "低速モード: あと{count}分で送信できます。",
   slowModeSeconds: "低速モード: あと{count}秒で送信できます。",

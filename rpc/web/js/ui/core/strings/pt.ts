@@ -23,6 +23,7 @@ export default {
   online: "online",
   others: { one: "mais {count} pessoa", many: "mais {count} de pessoas", other: "mais {count} pessoas" },
   system: "Aviso",
+  unnamedRoom: "Conversa",
   unnamedUser: "Usuário sem nome",
 
   // Notifications
@@ -197,6 +198,7 @@ export default {
   replyingToEarlier: "Respondendo a uma mensagem anterior",
   send: "Enviar",
   sendTo: "Mensagem para {name}",
+  sendToRoom: "Escreva uma mensagem",
   sendToThread: "Responder no tópico",
   slowModeMinutes: "Modo lento: você poderá enviar novamente em {count} min.",
   slowModeSeconds: "Modo lento: você poderá enviar novamente em {count} s.",

@@ -23,6 +23,7 @@ export default {
   online: "在线",
   others: "其他{count}人",
   system: "系统提示",
+  unnamedRoom: "会话",
   unnamedUser: "未命名用户",
 
   // Notifications
@@ -193,6 +194,7 @@ export default {
   replyingToEarlier: "回复较早的消息",
   send: "发送",
   sendTo: "发消息给{name}",
+  sendToRoom: "输入消息",
   sendToThread: "在话题中回复",
   slowModeMinutes: "慢速模式：{count}分钟后可再次发送。",
   slowModeSeconds: "慢速模式：{count}秒后可再次发送。",
