@@ -197,3 +197,38 @@ func TestHostRoom_WithoutTitle(t *testing.T) {
 	tab.sees("dialog [name=name]", "")
 	isCalled("Conversation", "C", "Write a message")
 }
+
+// TestHostRoom_BlockedPartner: a room of two says that the partner is blocked,
+// and offers to end that. A group stays open.
+func TestHostRoom_BlockedPartner(t *testing.T) {
+	pages.enter(t)
+	s := sharedSite(t)
+	ann, eve := s.newUser("ann"), s.newUser("eve")
+	order := s.newKeyRoom("Order 1", ann, eve)
+	s.newKeyRoom("Everybody", ann, eve, s.newUser("ben"))
+	assert.NoError(t, ann.Block(t.Context(), eve.name))
+
+	tab := ann.open(order.appTag())
+	tab.waitFor(`/^You blocked .%s/.test($("textarea:disabled")?.placeholder)`, eve.name)
+	tab.click(".entry", "Everybody")
+	tab.sees("textarea:enabled", "")
+
+	tab.click(".entry", "Order 1")
+	tab.sees("textarea:disabled", "")
+	tab.click("[part=header] .title", "")
+	tab.click("chat-details button", "Unblock")
+	tab.sees("textarea:enabled", "")
+}
+
+// TestHostRoom_ReadOnlyOnPhone: the reason why a user cannot write is not cut.
+func TestHostRoom_ReadOnlyOnPhone(t *testing.T) {
+	pages.enter(t)
+	s := sharedSite(t)
+	ann := s.newUser("ann")
+	room := s.newKeyRoom("News", ann)
+	must.Get(s.node.Admin().EnsureRoom(t.Context(), admin.Room{Key: room.Key, Rules: &client.Rules{Send: client.RoleModerator}}))
+
+	tab := ann.open(room.tag(), pageOptions{phone: true})
+	tab.sees("textarea:disabled", "")
+	tab.expect(`$("chat-composer .copy").scrollWidth - $("chat-composer .copy").clientWidth`, "0")
+}

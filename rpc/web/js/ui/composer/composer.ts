@@ -20,7 +20,7 @@ import { summarize } from "../message/message.ts";
 import { displayName, hasID, isolate, listNames, nameText, senderName } from "../core/person.ts";
 import { covers } from "../message/rows.ts";
 import { showProgress } from "../widgets/progress.ts";
-import { addressee, isDirect, maySend, parentRoom } from "../core/room.ts";
+import { addressee, blockedPartner, isDirect, maySend, parentRoom } from "../core/room.ts";
 import { excess, pause, saveEdit, send, trim } from "./sending.ts";
 import { session } from "../core/session.ts";
 import type { Suggestion, Suggestions } from "./suggestions.ts";
@@ -250,8 +250,9 @@ export class Composer extends ChatElement implements ComposerElement {
   #describeRejection(): string {
     const room = parentRoom(this.key);
     if (!room || maySend(this.key)) return "";
-    if (!isDirect(room)) return t(room.id === this.key ? "mayNotSend" : "mayNotReply");
-    return room.peer ? t("peerBlocked", { name: nameText(room.peer) }) : t("peerDeleted");
+    if (blockedPartner(room)) return t("peerBlocked", { name: nameText(blockedPartner(room)) });
+    if (isDirect(room)) return t("peerDeleted");
+    return t(room.id === this.key ? "mayNotSend" : "mayNotReply");
   }
 
   #renderNotice(rejection: string) {

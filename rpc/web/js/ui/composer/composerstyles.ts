@@ -119,6 +119,10 @@ export const composerStyles = css`
     text-overflow: ellipsis;
     white-space: nowrap;
   }
+  /* The user must be able to read the whole reason for a disabled field. */
+  chat-composer .copy.empty:has(+ :disabled) {
+    white-space: normal;
+  }
   @media (forced-colors: active) {
     chat-composer form:focus-within {
       outline: 2px solid;

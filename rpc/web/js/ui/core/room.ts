@@ -110,10 +110,13 @@ export function may(room: Room, action: keyof typeof defaultRoles | "threadReply
   return room.role >= (room.rules?.[action] || defaultRoles[action]);
 }
 
+/** blockedPartner returns the partner if the user blocks them, or else "". */
+export const blockedPartner = (room: Room) => session.mirror.blocked.find((user) => user === partnerOf(room)) ?? "";
+
 /** maySend reports whether the user can write in a room or a thread. */
 export function maySend(key: string): boolean {
   const room = parentRoom(key);
-  return !!room && may(room, room.id === key ? "send" : "threadReply") && !session.mirror.blocked.includes(room.peer);
+  return !!room && may(room, room.id === key ? "send" : "threadReply") && !blockedPartner(room);
 }
 
 /**

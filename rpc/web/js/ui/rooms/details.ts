@@ -11,7 +11,7 @@ import type { MenuItem } from "../widgets/menu.ts";
 import { openPanel, panelOf } from "../widgets/panel.ts";
 import { isolate, presenceText, renderName } from "../core/person.ts";
 import { blockItem } from "../account/privacy.ts";
-import { givenTitle, hasRoomList, isDirect, may, renderSign, title, withRoomName } from "../core/room.ts";
+import { blockedPartner, givenTitle, hasRoomList, isDirect, may, renderSign, title, withRoomName } from "../core/room.ts";
 import { changeRules } from "./rules.ts";
 import { session } from "../core/session.ts";
 
@@ -132,7 +132,7 @@ class Details extends ChatElement {
     const mayArchive = hasRoomList(this) && room.members <= maxArchiveMembers;
     // Only the application could bring the user back to one of its rooms.
     const mayLeave = !isDirect(room) && !room.key;
-    const block = blockItem(this, room.peer);
+    const block = blockItem(this, room.peer || blockedPartner(room));
 
     const all: (MenuItem | false | undefined)[] = [
       may(room, "update") && { icon: "pencil", label: t("renameItem"), run: () => this.#rename(room) },
