@@ -155,3 +155,65 @@ func TestComposer_MentionsWithIDs(t *testing.T) {
 		t.Errorf("an ambiguous name mentions %q", got)
 	}
 }
+
+// TestComposer_MentionsWithSpaces: the list stays open while the words begin a
+// name. Enter sends a whole name, and text after a name causes no search.
+func TestComposer_MentionsWithSpaces(t *testing.T) {
+	pages.enter(t)
+	s := startSite(t, hostUsers(nil))
+	names := []string{"Me", "Kim", "Kim Lee", "Anna Zimmer", "Anna Maria de la Cruz"}
+	for _, letter := range "ABCDEF" {
+		names = append(names, fmt.Sprintf("Anna %cerg", letter))
+	}
+	var users []testUser
+	for i, name := range names {
+		id := fmt.Sprint("id", i)
+		assert.NoError(t, s.node.Admin().EnsureUser(t.Context(), admin.User{ID: id, DisplayName: name}))
+		users = append(users, testUser{name: id})
+	}
+	me := s.newUserNamed("id0")
+	room := s.newKeyRoom("Everybody", users...)
+
+	tab := me.open(room.tag())
+	const selected = ".suggestions [aria-selected=true]"
+	sends := func(text, mentioned string) {
+		t.Helper()
+		tab.press("Enter")
+		assert.Equal(t, []string{mentioned}, me.receives(client.ToRoom(room.ID), text).Mentions)
+	}
+
+	for _, tt := range []struct{ typed, name, id string }{
+		{"@Anna Z", "Anna Zimmer", "id3"},
+		{"@anna maria de la ", "Anna Maria de la Cruz", "id4"},
+		{"@Kim L", "Kim Lee", "id2"},
+	} {
+		tab.write(composerField, tt.typed)
+		tab.sees(selected, tt.name)
+		tab.press("Enter")
+		tab.hasTyped("@" + tt.name + " ")
+		sends("@"+tt.name, tt.id)
+	}
+
+	// The space after a completion does not offer the longer name.
+	tab.write(composerField, "hi @Kim")
+	tab.sees(".suggestions li", "Kim Lee")
+	tab.press("Tab")
+	tab.hasTyped("hi @Kim ")
+	sends("hi @Kim", "id1")
+
+	tab.write(composerField, "bye @Anna Zimmer")
+	tab.sees(selected, "Anna Zimmer")
+	sends("bye @Anna Zimmer", "id3")
+
+	// The name of Kim Lee contains an e, but does not continue with one.
+	tab.write(composerField, "@Kim")
+	tab.sees(".suggestions li", "Kim Lee")
+	tab.run(`attempts.length = 0`)
+	tab.typeText(" eats :tad")
+	tab.sees(selected, ":tada:")
+	tab.press("Enter")
+	tab.typeText("e")
+	tab.run(`await new Promise((resolve) => setTimeout(resolve, 500))`) // longer than namePauseMs
+	tab.expect(`attempts.filter((a) => a.endsWith("ListMembers"))`, "")
+	sends("@Kim eats 🎉 e", "id1")
+}

@@ -15,14 +15,16 @@ const maxShown = 6;
 /** The search among the members ends when it has this many to choose from. */
 const enoughMembers = 30;
 const pageSize = 100; // the limit of BatchGetAccounts
+const maxNameLength = 256; // the longest display name
+const maxPatternLength = 64; // of a search, which then finds too much at worst
 
 /** Suggestion is a way to complete the word before the cursor. */
 export interface Suggestion {
   /** The text that replaces the word and its sign. */
   text: string;
 
-  /** The names by which the user finds the suggestion. */
-  words: string[];
+  /** The whole names by which the user finds the suggestion, its own first. */
+  names: string[];
   render(): unknown;
 
   /** The name of the member whom the text mentions. */
@@ -75,6 +77,9 @@ const styles = css`
  * Suggestions completes members after "@", and emoji after ":". It offers the
  * senders of the loaded messages at once. The node then searches the members,
  * so the list is current in a room of any size.
+ *
+ * The word after "@" can contain spaces, as long as it is the beginning of a
+ * member's name. Otherwise the user has gone on to write ordinary text.
  */
 export class Suggestions {
   /** The ID of the list. That of an item also has "-" and its index. */
@@ -92,6 +97,9 @@ export class Suggestions {
   /** The senders whom the node has not found, until the next reset. */
   #absent = new Set<string>();
 
+  /** The last folded word for which the node has returned all of its matches. */
+  #exhausted?: { word: string; found: Suggestion[] };
+
   constructor(composer: ChatElement, id: string) {
     this.id = id;
     this.#onChange = () => composer.requestUpdate();
@@ -102,9 +110,11 @@ export class Suggestions {
     return this.items[this.index];
   }
 
-  /** Whether the user has typed the one thing that the selection inserts. */
+  /** Whether the user has typed a mention of the selection, and of nobody else. */
   get isTypedOut() {
-    const same = this.items.filter((s) => s.text.toLowerCase() === `@${this.#token.slice(1).toLowerCase()}`);
+    const word = this.#token.slice(1).toLowerCase();
+    const mentionsOf = (s: Suggestion) => (hasSpace(word) ? s.names.map((name) => `@${name}`) : [s.text]);
+    const same = this.items.filter((s) => mentionsOf(s).some((text) => text.toLowerCase() === `@${word}`));
     return same.length === 1 && same[0] === this.selected;
   }
 
@@ -115,19 +125,24 @@ export class Suggestions {
     if (token === this.#token && start === this.start) return;
 
     // Until the response arrives, Enter must not select what no longer matches.
-    const matches = (s: Suggestion) => rank(s, fold(token.slice(1))) < noMatch;
-    const kept = token && start === this.start ? this.items.filter(matches) : [];
+    const word = token.slice(1);
+    const kept = token && start === this.start ? selectMatches(this.items, fold(word)) : [];
     this.close();
     this.#token = token;
     this.start = start;
     this.#show(kept);
-    if (!token) return;
+    if (!token || endsMention(kept, fold(word)) || this.#isText(fold(word))) return;
 
     this.#search = new AbortController();
     const { signal } = this.#search;
-    const word = token.slice(1);
     const search = token[0] === ":" ? this.#suggestEmoji(word, signal) : this.#suggestMembers(key, word, signal);
     search.catch(() => {}); // The user can still type the whole name.
+  }
+
+  /** #isText reports whether a search has shown that no name begins with words. */
+  #isText(words: string): boolean {
+    const last = this.#exhausted;
+    return !!last && hasSpace(words) && words.startsWith(last.word) && !selectMatches(last.found, words).length;
   }
 
   async #suggestEmoji(word: string, signal: AbortSignal) {
@@ -148,13 +163,14 @@ export class Suggestions {
     };
 
     const known = senders.flatMap((name) => profile(name) ?? []).flatMap(toSuggestion);
-    show([...known, ...this.items].filter((s) => s.user && rank(s, fold(word)) < noMatch));
+    show(selectMatches([...known, ...this.items], fold(word)).filter((s) => s.user));
     const unconfirmed = this.items.filter((s) => s.user);
     await sleep(namePauseMs);
 
     const found: Suggestion[] = [];
+    const pattern = [...word].slice(0, maxPatternLength).join("");
     const search = async (request: MemberSearch) => {
-      const [members, next] = await searchMembers({ ...request, roomId: room.id, pattern: word }, signal);
+      const [members, next] = await searchMembers({ ...request, roomId: room.id, pattern }, signal);
       found.push(...members);
       signal.throwIfAborted();
       show([...unconfirmed, ...found]);
@@ -164,10 +180,11 @@ export class Suggestions {
     let pageToken = "";
     do pageToken = await search({ pageToken });
     while (pageToken && found.length < enoughMembers);
+    if (!pageToken) this.#exhausted = { word: fold(word), found };
 
     // Among thousands of matches, the best ones can be on any page: the member
     // whose whole name is the word, and those who were offered first.
-    if (pageToken) pageToken = await search({ mentionTexts: [word, ...unconfirmed.map((s) => s.words[0])] });
+    if (pageToken) pageToken = await search({ mentionTexts: [word, ...unconfirmed.map((s) => s.names[0])] });
     if (pageToken) return;
 
     // A large room has no event that tells the page that a sender has left.
@@ -186,6 +203,7 @@ export class Suggestions {
     this.close();
     this.#token = "";
     this.#absent.clear();
+    this.#exhausted = undefined;
   }
 
   move(step: number) {
@@ -198,6 +216,7 @@ export class Suggestions {
     const id = (s?: Suggestion) => s?.user ?? s?.text;
     const moved = this.index > 0 && id(this.selected);
     const word = fold(this.#token.slice(1));
+    if (hasSpace(word)) items = endsMention(items, word) ? [] : selectMatches(items, word);
     this.items = items.sort((a, b) => rank(a, word) - rank(b, word)).slice(0, maxShown);
 
     const index = this.items.findIndex((s) => id(s) === moved);
@@ -220,10 +239,12 @@ export class Suggestions {
 /**
  * findToken returns the sign and the word before the cursor, or "". A sign
  * counts where findMentions accepts one, so not in code, links or addresses.
+ * If the last word has no sign, the token begins at the last "@" of the line.
  */
 function findToken(text: string, cursor: number): string {
-  const before = text.slice(Math.max(0, cursor - 64), cursor);
-  const token = /[@＠][^\s@＠]*$|(?<![\w:]):[a-z\d+][\w+-]+$/iu.exec(before)?.[0] ?? "";
+  const before = text.slice(Math.max(0, cursor - maxNameLength - 1), cursor);
+  const lastWord = /[@＠][^\s@＠]*$|(?<![\w:]):[a-z\d+][\w+-]+$/iu.exec(before);
+  const token = (lastWord ?? /[@＠][^\s@＠][^\n@＠]*$/.exec(before))?.[0];
   if (!token) return "";
 
   const start = cursor - token.length;
@@ -234,7 +255,7 @@ function findToken(text: string, cursor: number): string {
 async function suggestEmoji(word: string): Promise<Suggestion[]> {
   return (await searchEmoji(word.toLowerCase())).map(({ emoji, shortcode }) => ({
     text: emoji,
-    words: [shortcode],
+    names: [shortcode],
     render: () => html`<span class="symbol">${emoji}</span><bdi dir="ltr" class="ellipsis">:${shortcode}:</bdi>`,
   }));
 }
@@ -244,7 +265,7 @@ function suggestEveryone(room: Room, word: string): Suggestion[] {
 
   const render = () => html`<span class="symbol">${icon("bell")}</span><bdi>@everyone</bdi>
     <small class="ellipsis">${t("notifiesAll")}</small>`;
-  return [{ text: "@everyone", words: ["everyone"], render }];
+  return [{ text: "@everyone", names: ["everyone"], render }];
 }
 
 /**
@@ -283,7 +304,7 @@ function toSuggestion(account: Profile): Suggestion[] {
   if (!label || fold(label) === "everyone") return [];
   const render = () => html`${renderAvatar(name)}${renderName(name, { account })}`;
   const chosen = nameIsId ? { name, displayName: label } : undefined;
-  return [{ text: `@${label}`, words: [label, ...displayName(account).split(" ")], render, user: name, chosen }];
+  return [{ text: `@${label}`, names: [label, displayName(account)], render, user: name, chosen }];
 }
 
 /** fold approximates the rule of the node, which has the last word. */
@@ -291,10 +312,28 @@ const fold = (text: string) => text.normalize("NFKD").replace(/\p{M}/gu, "").toL
 
 const noMatch = 3;
 
-/** rank is lowest for the best match of a folded word. */
-function rank({ words }: Suggestion, word: string): number {
-  const folded = words.map(fold);
+const hasSpace = (word: string) => /\s/.test(word);
+
+/**
+ * rank is lowest for the best match of a folded word. A word with a space
+ * matches only the beginning of a name.
+ */
+function rank({ names }: Suggestion, word: string): number {
+  const folded = names.map(fold);
+  if (hasSpace(word)) {
+    if (folded.includes(word.trimEnd())) return 0;
+    return folded.some((name) => name.startsWith(word)) ? 1 : noMatch;
+  }
+
   if (folded[0] === word) return 0;
-  if (folded.some((w) => w.startsWith(word))) return 1;
-  return folded.some((w) => w.includes(word)) ? 2 : noMatch;
+  if (folded.some((name) => ` ${name}`.includes(` ${word}`))) return 1;
+  return folded.some((name) => name.includes(word)) ? 2 : noMatch;
 }
+
+const selectMatches = (items: Suggestion[], word: string) => items.filter((s) => rank(s, word) < noMatch);
+
+/**
+ * endsMention reports whether a folded word is a whole name and a space, as
+ * after a completion. Enter must then send the text, not choose a longer name.
+ */
+const endsMention = (items: Suggestion[], word: string) => /\s$/.test(word) && items.some((s) => !rank(s, word));
