@@ -117,6 +117,9 @@ func runTests(m *testing.M) (code int, err error) {
 		chromedp.Flag("blink-settings", "primaryHoverType=2,primaryPointerType=4,availableHoverTypes=2,availablePointerTypes=4"),
 		// The language of a page without a lang attribute is the browser's.
 		chromedp.Flag("accept-lang", "en-US"),
+		// Without an installed UTF-8 locale, pages lose their localStorage if the
+		// path of the temporary directory is not ASCII.
+		chromedp.Env("LC_ALL=C.UTF-8"),
 		// The microphone beeps, and each page may use it.
 		chromedp.Flag("use-fake-device-for-media-stream", true), chromedp.Flag("use-fake-ui-for-media-stream", true),
 		// For each profile, Chromium would start processes for an address bar
