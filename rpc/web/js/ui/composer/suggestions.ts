@@ -16,7 +16,7 @@ const maxShown = 6;
 const enoughMembers = 30;
 const pageSize = 100; // the limit of BatchGetAccounts
 const maxNameLength = 256; // the longest display name
-const maxPatternLength = 64; // of a search, which then finds too much at worst
+const maxPatternLength = 64; // characters that always fit into a pattern
 
 /** Suggestion is a way to complete the word before the cursor. */
 export interface Suggestion {

@@ -11,7 +11,16 @@ import type { MenuItem } from "../widgets/menu.ts";
 import { openPanel, panelOf } from "../widgets/panel.ts";
 import { isolate, presenceText, renderName } from "../core/person.ts";
 import { blockItem } from "../account/privacy.ts";
-import { blockedPartner, givenTitle, hasRoomList, isDirect, may, renderSign, title, withRoomName } from "../core/room.ts";
+import {
+  blockedPartner,
+  givenTitle,
+  hasRoomList,
+  isDirect,
+  may,
+  renderSign,
+  title,
+  withRoomName,
+} from "../core/room.ts";
 import { changeRules } from "./rules.ts";
 import { session } from "../core/session.ts";
 
