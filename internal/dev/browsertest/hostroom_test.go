@@ -193,7 +193,7 @@ func TestHostRoom_WithoutTitle(t *testing.T) {
 
 	assert.NoError(t, host.RemoveMembers(t.Context(), room.ID, bob.name, "Xk3Pc"))
 	tab.click("[part=header] .title", "")
-	tab.click("chat-details button", "Rename")
+	tab.click("chat-details button", "Edit name")
 	tab.sees("dialog [name=name]", "")
 	isCalled("Conversation", "C", "Write a message")
 }

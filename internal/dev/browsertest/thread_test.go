@@ -2,10 +2,15 @@ package browsertest
 
 import (
 	"fmt"
+	"sync"
 	"testing"
+	"time"
 
 	"github.com/alecthomas/assert/v2"
+	"google.golang.org/protobuf/types/known/timestamppb"
 
+	"example.com/chat/internal/dev/must"
+	"example.com/chat/rpc/adminpb"
 	"example.com/chat/rpc/client"
 )
 
@@ -102,4 +107,69 @@ func TestRoom_ThreadWithoutRoot(t *testing.T) {
 		tab.fill(".pane.thread textarea", text)
 		tab.hasOnce(text)
 	}
+}
+
+// TestRoom_ManyFollowedThreads: the page of an old member reads the roots of
+// only the threads that it shows.
+func TestRoom_ManyFollowedThreads(t *testing.T) {
+	pages.enter(t)
+	ann, ben, rooms := newOldMember(t)
+	ben.sendDraft(client.ToThread(rooms[0].ID, 1), client.Draft{Text: "a late answer"})
+
+	tab := ann.openPage("")
+	tab.sees(".entry.unread", "question 0.0")
+	tab.sees(".entry:not(.unread) .label", "question 19.")
+	tab.sees(".row", "question")
+	tab.waitFor(`document.title.startsWith("(1) ")`)
+	tab.settle()
+	if calls := eval[[]string](t, tab, `attempts`); len(calls) > 20 {
+		t.Errorf("%d calls, want at most 20: %q", len(calls), calls)
+	}
+
+	tab.run(`location.hash = "%s/2"`, rooms[1].ID)
+	tab.sees(".row.root", "question 1.1")
+
+	tab.run(`globalThis.mirror = (await import("./ui.js")).session.mirror`)
+	tab.waitFor(`mirror.threads.length === 1500 && mirror.threads.every((r) => r.root)`)
+}
+
+// newOldMember returns two users with 20 rooms. Ann follows 75 threads in each
+// room, whose roots are "question ROOM.THREAD", and has read them.
+//
+// An import can let her follow only 1,000 threads. She follows the others
+// because she answers in them.
+func newOldMember(t *testing.T) (ann, ben testUser, rooms []testRoom) {
+	t.Helper()
+	const imported, answered = 50, 25
+	s := startSite(t)
+	ann, ben = s.newUserNamed("ann"), s.newUserNamed("ben")
+	past := timestamppb.New(time.Now().Add(-time.Hour))
+
+	for i := range 20 {
+		room := s.newRoom(ben, ann)
+		rooms = append(rooms, room)
+
+		r := &adminpb.ImportMessagesRequest{RoomId: room.ID, ConfirmedUsers: []string{ann.name, ben.name}}
+		for j := range imported + answered {
+			root := fmt.Sprintf("question %d.%d", i, j)
+			r.Messages = append(r.Messages, &adminpb.ImportedMessage{Id: root, Sender: ben.name, Text: root, CreateTime: past})
+			if j < imported {
+				reply := &adminpb.ImportedMessage{Id: "re " + root, Sender: ann.name, Text: "yes", CreateTime: past, ThreadRoot: root}
+				r.Messages = append(r.Messages, reply)
+				r.Memberships = append(r.Memberships, &adminpb.ImportedMembership{User: ann.name, ThreadRoot: root})
+			}
+		}
+		must.Get(s.node.Admin().ImportMessages(t.Context(), r))
+
+		var wg sync.WaitGroup
+		for j := range uint64(answered) {
+			wg.Go(func() {
+				if _, err := ann.Send(t.Context(), client.ToThread(room.ID, imported+1+j), client.Draft{Text: "yes"}); err != nil {
+					t.Error(err)
+				}
+			})
+		}
+		wg.Wait()
+	}
+	return ann, ben, rooms
 }

@@ -275,10 +275,31 @@ export class Mirror {
 
   /**
    * The threads that the user follows. The thread with the newest message is
-   * first.
+   * first. Reading this property makes the mirror load the missing
+   * {@link MirroredRoom.root} of each thread in the background.
    */
   get threads(): readonly MirroredRoom[] {
+    this.requestRoots(this.#store.threads);
     return this.#store.threads;
+  }
+
+  /**
+   * peekThreads returns {@link threads}, but loads no roots. The web components
+   * show few of the threads, and pass those to requestRoots.
+   *
+   * @internal
+   */
+  peekThreads(): readonly MirroredRoom[] {
+    return this.#store.threads;
+  }
+
+  /**
+   * requestRoots loads the missing roots of some threads in the background.
+   *
+   * @internal
+   */
+  requestRoots(threads: readonly MirroredRoom[]) {
+    this.#rooms.requestRoots(threads);
   }
 
   /**
@@ -414,6 +435,8 @@ export class Mirror {
     this.#store.watched.push(key);
 
     if (this.#store.addThread(key)) this.#rooms.reload(key);
+    else this.#rooms.loadRoot(key);
+
     const roomId = parseThreadKey(key)?.roomId ?? key;
     if (roomId && !this.get(roomId) && this.state !== "loading") void this.#rooms.loadOptional(roomId);
     this.#memberMarkers.reload([key]);
@@ -701,13 +724,13 @@ export class Mirror {
     this.account = own?.account;
     this.blocked = blocked?.users ?? [];
     this.#rooms.setFirstPage(page, threads);
+    this.#rooms.reloadRoots();
 
     if (this.state === "loading") {
       if (this.#connection !== "lost") this.error = undefined;
       this.#setState(this.#connection);
       this.#outbox.restore();
     }
-    this.#rooms.loadRootsLater(threads);
     this.#store.notify();
   }
 

@@ -35,7 +35,8 @@ export interface MirroredRoom {
 
   /**
    * For a thread, the message to which the thread belongs. It is undefined
-   * until that message is loaded, and if the user cannot read it.
+   * until that message is loaded, and if the user cannot read it. Mirror.threads
+   * and Mirror.watch load it.
    */
   readonly root?: Message;
 

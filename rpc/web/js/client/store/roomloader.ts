@@ -102,13 +102,41 @@ export class RoomLoader {
   }
 
   /**
-   * loadRootsLater reads the root messages of threads after a delay, which lets
-   * the program load the messages that it shows first.
+   * requestRoots reads the root messages that some threads lack, once for each
+   * thread. An old member follows up to 2,000 threads, so the mirror reads only
+   * the roots that the program asks for.
    */
-  loadRootsLater(threads: Room[]) {
-    const parents = new Set(threads.map((t) => t.threadRoot!.roomId));
+  requestRoots(threads: readonly MirroredRoom[]) {
+    const { wantedRoots } = this.#store;
+    const missing = threads.filter((r) => !r.root && !wantedRoots.has(r.key));
+    for (const { key } of missing) wantedRoots.add(key);
+    this.#loadRootsLater(missing);
+  }
+
+  /** reloadRoots reads the root messages that are loaded or requested again. */
+  reloadRoots() {
+    this.#loadRootsLater(this.#store.threads.filter(this.#needsRoot));
+  }
+
+  /** loadRoot reads the root of a followed thread that the program opens. */
+  loadRoot(key: string) {
+    const r = this.#store.get(key);
+    if (r?.room.threadRoot && !r.root) void this.#tasks.run(() => this.#loadRoots(r.room.threadRoot!.roomId, [r]));
+  }
+
+  #needsRoot = ({ key, root }: MirroredRoom) =>
+    !!root || this.#store.wantedRoots.has(key) || this.#store.watched.includes(key);
+
+  /** The delay lets the program load the messages that it shows first. */
+  #loadRootsLater(threads: MirroredRoom[]) {
+    if (!threads.length) return;
+
+    const parentOf = (r: MirroredRoom) => r.room.threadRoot!.roomId;
     setTimeout(async () => {
-      for (const id of parents) await this.#tasks.run(() => this.#loadRoots(id, this.#store.selectThreads(id)));
+      for (const id of new Set(threads.map(parentOf))) {
+        const inRoom = threads.filter((r) => parentOf(r) === id);
+        await this.#tasks.run(() => this.#loadRoots(id, inRoom));
+      }
     }, reloadDelay);
   }
 
@@ -271,7 +299,7 @@ export class RoomLoader {
     for (const { key } of others) this.reload(key);
     for (const key of this.#store.watched) if (parseThreadKey(key)?.roomId === roomId) this.reload(key, true);
 
-    await this.#loadRoots(roomId, this.#store.selectThreads(roomId));
+    await this.#loadRoots(roomId, this.#store.selectThreads(roomId).filter(this.#needsRoot));
   }
 
   /** #loadRoots reads the root messages of some threads of a room. */

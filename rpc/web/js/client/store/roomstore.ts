@@ -39,6 +39,9 @@ export class RoomStore {
   /** The keys of the rooms whose window a reader has moved. */
   readonly opened = new Set<string>();
 
+  /** The keys of the threads whose root messages the program has asked for. */
+  readonly wantedRoots = new Set<string>();
+
   /**
    * The user's own read markers that the cluster may not have yet, by Room.id.
    */
@@ -254,6 +257,7 @@ export class RoomStore {
     this.#threadKeys.delete(this.get(key)?.room.id ?? "");
     this.#rooms.delete(key);
     this.opened.delete(key);
+    this.wantedRoots.delete(key);
     if (this.#outbox.get(key).length) this.#lost.add(key);
     this.#sorted = {};
   }

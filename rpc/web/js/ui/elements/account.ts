@@ -75,7 +75,7 @@ const mayBeGuest = () => {
 };
 
 const hasUnsent = ({ mirror } = session) =>
-  [...mirror.rooms, ...mirror.threads].some((r) => r.outgoing.length) || mirror.listStranded().length > 0;
+  [...mirror.rooms, ...mirror.peekThreads()].some((r) => r.outgoing.length) || mirror.listStranded().length > 0;
 
 const needsWarning = () => mayBeGuest() || hasUnsent();
 

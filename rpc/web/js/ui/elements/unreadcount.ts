@@ -63,7 +63,10 @@ export class UnreadCount {
     if (!room && mirror.hasMoreRooms) void this.#load(mirror, name);
     if (!room) return 0;
 
-    const threads = mirror.threads.map((r) => r.room).filter((r) => r.threadRoot!.roomId === room.id);
+    const threads = mirror
+      .peekThreads()
+      .map((r) => r.room)
+      .filter((r) => r.threadRoot!.roomId === room.id);
     const count = [room, ...threads].reduce((sum, r) => sum + countNotifying(r), 0n);
     return Math.min(100, Number(count));
   }

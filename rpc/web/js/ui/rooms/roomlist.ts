@@ -414,7 +414,7 @@ export class RoomList extends ChatElement {
     const open = mirror.get(this.key);
     const openKey = open?.key ?? this.key;
     const [openRoom] = openKey.split("/");
-    const listed = this.#selection.select(this.filter, [...mirror.rooms, ...mirror.threads], [openKey, openRoom]);
+    const listed = this.#selection.select(this.filter, [...mirror.rooms, ...mirror.peekThreads()], [openKey, openRoom]);
     this.#listed = listed;
     if (!listed.length) return mirror.hasMoreRooms ? renderWaiting(mirror.error) : renderUnmatched();
 
@@ -422,9 +422,12 @@ export class RoomList extends ChatElement {
     const threads = listed.filter((r) => r.room.threadRoot);
     const current = open && threads.includes(open) ? openKey : openRoom;
     const recent = threads.filter((r, i) => i < recentThreads || r.room.unread || r.key === current);
+    const shownThreads = this.showsAllThreads ? threads : recent;
+    mirror.requestRoots(shownThreads);
+
     const invitations = select("invitations");
     const favorites = select("favorites");
-    const others = [...select("conversations"), ...(this.showsAllThreads ? threads : recent)].sort(compareRooms);
+    const others = [...select("conversations"), ...shownThreads].sort(compareRooms);
 
     // Tab stops at one conversation, and the arrow keys reach the others.
     const all = [...favorites, ...others];
