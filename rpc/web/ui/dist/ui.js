@@ -10,5 +10,5 @@
   temml: MIT
 */
 import "./client.js";
-import "./ui/chunk-7BP2B7BZ.js";
-export * from "./ui/index-7VRFE4AT.js";
+import "./ui/chunk-X5KFNBJV.js";
+export * from "./ui/index-C6MDPQMU.js";

@@ -1,1 +1,0 @@
-import{cb as g,db as h,eb as i,fb as j,gb as k,hb as l,q as a,r as b,s as c,u as d,w as e,za as f}from"./chunk-7BP2B7BZ.js";export{g as ChatAdmin,h as ChatApp,j as ChatPopup,i as ChatRoom,k as ChatRoomList,l as ChatUnread,d as addStrings,b as configure,c as logout,f as registerCard,a as session,e as t};
