@@ -304,6 +304,8 @@ type Room struct {
 	// at 100.
 	UnreadMentions uint64 `protobuf:"varint,19,opt,name=unread_mentions,json=unreadMentions,proto3" json:"unread_mentions,omitempty"`
 	// The name for display, such as "Support Team". If it is empty, show name.
+	// But the name of a room with a key is that key, which is not meant for users,
+	// so show the names of other_members instead.
 	DisplayName string `protobuf:"bytes,21,opt,name=display_name,json=displayName,proto3" json:"display_name,omitempty"`
 	// The newest message that the caller can read. It may be a deleted message.
 	// Not set in events, if the room has no message, and if the last 100 messages

@@ -5397,8 +5397,10 @@ definitions:
           at 100.
       displayName:
         type: string
-        description: The name for display, such as "Support Team". If it is empty,
-          show name.
+        description: |-
+          The name for display, such as "Support Team". If it is empty, show name.
+          But the name of a room with a key is that key, which is not meant for users,
+          so show the names of other_members instead.
       lastMessage:
         $ref: '#/definitions/Message'
         description: |-

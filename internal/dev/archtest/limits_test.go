@@ -37,7 +37,6 @@ var (
 		"maxPresenceUsers": {
 			"client MaxPresenceUsers", "web/js/client/base maxPresenceUsers", "web/js/ui/core maxWatched",
 		},
-		"maxReactionBytes": {"web/js/ui/emoji maxTextBytes"},
 	}
 
 	// lowerLimits has the sizes that a client chooses, such as those of its

@@ -10,5 +10,5 @@
   temml: MIT
 */
 import "./client.js";
-import "./ui/chunk-X5KFNBJV.js";
-export * from "./ui/index-C6MDPQMU.js";
+import "./ui/chunk-4UINJ5NT.js";
+export * from "./ui/index-77AVMEZQ.js";

@@ -138,13 +138,15 @@ class Details extends ChatElement {
   /** #actions returns what the user may do with a room. */
   #actions(room: Room): MenuItem[] {
     const isOwner = room.role === MemberRole.OWNER;
+    // All members see the title, so it needs the right to send.
+    const mayRename = may(room, "update") && (may(room, "send") || isOwner);
     const mayArchive = hasRoomList(this) && room.members <= maxArchiveMembers;
     // Only the application could bring the user back to one of its rooms.
     const mayLeave = !isDirect(room) && !room.key;
     const block = blockItem(this, room.peer || blockedPartner(room));
 
     const all: (MenuItem | false | undefined)[] = [
-      may(room, "update") && { icon: "pencil", label: t("renameItem"), run: () => this.#rename(room) },
+      mayRename && { icon: "pencil", label: t("renameItem"), run: () => this.#rename(room) },
       isOwner && { icon: "rules", label: t("rulesItem"), run: () => changeRules(this, room) },
       mayArchive && {
         icon: "archive",

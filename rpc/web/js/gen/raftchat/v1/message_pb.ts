@@ -1222,8 +1222,9 @@ export type ReactRequest = Message$1<"raftchat.v1.ReactRequest"> & {
   seq: bigint;
 
   /**
-   * An emoji, or another text such as ":shipit:". 1 to 32 bytes, not counting
-   * variation selectors. All encodings of an emoji are one reaction: the
+   * One emoji, or a reaction that the message already has. Only the application
+   * and imports can add another text, such as ":shipit:", of 1 to 32 bytes, not
+   * counting variation selectors. All encodings of an emoji are one reaction: the
    * cluster cleans the key like a label, removes its spaces, converts it to
    * NFC, and makes each emoji fully qualified (UTS 51). Responses have this
    * form. A key without a visible character is INVALID.
@@ -2010,6 +2011,8 @@ export const MessageService: GenService<{
    *   - NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED), NOT_ALLOWED
    *     (PERMISSION_DENIED).
    *   - NO_SUCH_MESSAGE (NOT_FOUND) also for a deleted message.
+   *   - INVALID (INVALID_ARGUMENT) if a new reaction is neither one emoji nor a
+   *     reaction that the message already has.
    *   - LIMIT (RESOURCE_EXHAUSTED) if the message already has 32 different
    *     reactions or 8 reactions of the caller.
    *   - NOT_ACCEPTED (PERMISSION_DENIED) in a direct room whose other user
@@ -2077,7 +2080,8 @@ export const MessageService: GenService<{
    *   - NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED).
    *   - NO_SUCH_MESSAGE (NOT_FOUND) also for a deleted message.
    *   - LIMIT (RESOURCE_EXHAUSTED) if the caller already has 1,000 saved
-   *     messages.
+   *     messages. A message does not count if it is gone, or if the caller can
+   *     neither read it nor get it back by joining its room or ending a block.
    *
    * Retry: safe.
    *

@@ -166,6 +166,8 @@ export type Room = Message<"raftchat.v1.Room"> & {
 
   /**
    * The name for display, such as "Support Team". If it is empty, show name.
+   * But the name of a room with a key is that key, which is not meant for users,
+   * so show the names of other_members instead.
    *
    * @generated from field: string display_name = 21;
    */
@@ -1543,7 +1545,9 @@ export const RoomService: GenService<{
    * Callers: the owner, and members with the role in Rules.update, by default
    * moderators. Only the owner can change the rules. A new name for a public
    * room needs GetSettingsResponse.public_rooms. Only the application can change
-   * the data of a room with a key, and an avatar that it has supplied.
+   * the data of a room with a key, and an avatar that it has supplied. Except
+   * for the owner, a member needs the role in Rules.send, too, to write a new
+   * name, display name, topic, avatar or data.
    *
    * Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED),
    * NOT_ALLOWED (PERMISSION_DENIED), DIRECT_ROOM (FAILED_PRECONDITION),
