@@ -1929,7 +1929,7 @@ func (x *ImportedMessage) GetDeleted() bool {
 // ImportedReaction lists the users who have the same reaction to a message.
 type ImportedReaction struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// An emoji or a short text, as in raftchat.v1.ReactRequest.
+	// An emoji, or a text of up to 32 bytes, such as ":parrot:".
 	Key string `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
 	// The names of the users.
 	Users         []string `protobuf:"bytes,2,rep,name=users,proto3" json:"users,omitempty"`

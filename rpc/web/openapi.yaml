@@ -4237,7 +4237,7 @@ definitions:
     properties:
       key:
         type: string
-        description: An emoji or a short text, as in raftchat.v1.ReactRequest.
+        description: An emoji, or a text of up to 32 bytes, such as ":parrot:".
       users:
         type: array
         items:

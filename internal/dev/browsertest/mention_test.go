@@ -205,6 +205,13 @@ func TestComposer_MentionsWithSpaces(t *testing.T) {
 	tab.sees(selected, "Anna Zimmer")
 	sends("bye @Anna Zimmer", "id3")
 
+	// Ordinary text can look like the rest of a longer name.
+	tab.write(composerField, "@Kim")
+	tab.sees(".suggestions li", "Kim Lee")
+	tab.typeText(" le")
+	tab.sees(selected, "Kim Lee")
+	sends("@Kim le", "id1")
+
 	// The name of Kim Lee contains an e, but does not continue with one.
 	tab.write(composerField, "@Kim")
 	tab.sees(".suggestions li", "Kim Lee")

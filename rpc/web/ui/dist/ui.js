@@ -10,5 +10,5 @@
   temml: MIT
 */
 import "./client.js";
-import "./ui/chunk-4UINJ5NT.js";
-export * from "./ui/index-77AVMEZQ.js";
+import "./ui/chunk-OL5B2BQH.js";
+export * from "./ui/index-WIFBPGMS.js";

@@ -97,6 +97,9 @@ export class Suggestions {
   /** The senders whom the node has not found, until the next reset. */
   #absent = new Set<string>();
 
+  /** The folded names of all who were offered, until the next reset. */
+  #offered = new Set<string>();
+
   /** The last folded word for which the node has returned all of its matches. */
   #exhausted?: { word: string; found: Suggestion[] };
 
@@ -110,12 +113,26 @@ export class Suggestions {
     return this.items[this.index];
   }
 
-  /** Whether the user has typed a mention of the selection, and of nobody else. */
+  /**
+   * Whether the user has typed a mention of the selection and of nobody else, or
+   * a name with ordinary text after it. Enter then sends the message.
+   */
   get isTypedOut() {
-    const word = this.#token.slice(1).toLowerCase();
-    const mentionsOf = (s: Suggestion) => (hasSpace(word) ? s.names.map((name) => `@${name}`) : [s.text]);
-    const same = this.items.filter((s) => mentionsOf(s).some((text) => text.toLowerCase() === `@${word}`));
-    return same.length === 1 && same[0] === this.selected;
+    const word = this.#token.slice(1);
+    const isMention = (s: Suggestion) =>
+      hasSpace(word) ? s.names.map(fold).includes(fold(word)) : s.text.toLowerCase() === `@${word.toLowerCase()}`;
+    const same = this.items.filter(isMention);
+    return same.length ? same.length === 1 && same[0] === this.selected : this.#endsWithText(word);
+  }
+
+  /**
+   * #endsWithText tells "@Kim ok" from "@Kim Ok", if the room has Kim and Kim
+   * Okada: after a whole name, only the exact spelling continues a longer one.
+   */
+  #endsWithText(word: string): boolean {
+    const [, name, rest] = /^(.*\S)\s+(\S+)$/.exec(word) ?? [];
+    if (!name || this.index > 0 || !this.#offered.has(fold(name))) return false;
+    return !this.selected?.names.some((longer) => longer.includes(` ${rest}`));
   }
 
   /** update follows a change of the text or of the cursor. */
@@ -136,7 +153,10 @@ export class Suggestions {
     this.#search = new AbortController();
     const { signal } = this.#search;
     const search = token[0] === ":" ? this.#suggestEmoji(word, signal) : this.#suggestMembers(key, word, signal);
-    search.catch(() => {}); // The user can still type the whole name.
+    search.catch(() => {
+      // The user can still type the whole name. The text after it stays here.
+      if (!signal.aborted && token[0] !== ":") this.#exhausted = { word: fold(word), found: this.items };
+    });
   }
 
   /** #isText reports whether a search has shown that no name begins with words. */
@@ -203,6 +223,7 @@ export class Suggestions {
     this.close();
     this.#token = "";
     this.#absent.clear();
+    this.#offered.clear();
     this.#exhausted = undefined;
   }
 
@@ -215,6 +236,8 @@ export class Suggestions {
   #show(items: Suggestion[]) {
     const id = (s?: Suggestion) => s?.user ?? s?.text;
     const moved = this.index > 0 && id(this.selected);
+    for (const name of items.flatMap((s) => s.names)) this.#offered.add(fold(name));
+
     const word = fold(this.#token.slice(1));
     if (hasSpace(word)) items = endsMention(items, word) ? [] : selectMatches(items, word);
     this.items = items.sort((a, b) => rank(a, word) - rank(b, word)).slice(0, maxShown);

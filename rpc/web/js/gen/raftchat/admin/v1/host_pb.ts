@@ -1117,7 +1117,7 @@ export const ImportedMessageSchema: GenMessage<ImportedMessage> = /*@__PURE__*/
  */
 export type ImportedReaction = Message<"raftchat.admin.v1.ImportedReaction"> & {
   /**
-   * An emoji or a short text, as in raftchat.v1.ReactRequest.
+   * An emoji, or a text of up to 32 bytes, such as ":parrot:".
    *
    * @generated from field: string key = 1;
    */
