@@ -47,7 +47,7 @@ func TestPageToken_RoundTrip(t *testing.T) {
 }
 
 // TestPageToken_Foreign: each list rejects a position without a checksum, a
-// damaged token, and the tokens of all other lists.
+// corrupt token, and the tokens of all other lists.
 func TestPageToken_Foreign(t *testing.T) {
 	_, methods, _ := newPagedHost(t)
 

@@ -94,7 +94,7 @@ func TestReact_Join(t *testing.T) {
 func TestReact_HiddenMessage(t *testing.T) {
 	s := newReactionScene(t)
 	s.addParrot()
-	stranger := s.newUser("stranger")
+	outsider := s.newUser("outsider")
 	newcomer := s.newUser("newcomer")
 	s.mustPropose(s.alice.Actor, &state.UpdateRoom{Room: s.room, Rules: &state.Rules{HideHistory: true}})
 	s.mustPropose(newcomer.Actor, &state.JoinRoom{Room: s.room})
@@ -109,7 +109,7 @@ func TestReact_HiddenMessage(t *testing.T) {
 		react := func(u testUser) error {
 			return s.react(u, &chatpb.ReactRequest{Key: key, OperationId: newOperationID()})
 		}
-		wantStatus(t, key, react(stranger), codes.PermissionDenied, "NOT_MEMBER")
+		wantStatus(t, key, react(outsider), codes.PermissionDenied, "NOT_MEMBER")
 		wantStatus(t, key, react(newcomer), codes.NotFound, "NO_SUCH_MESSAGE")
 		wantStatus(t, key, react(s.bob), codes.PermissionDenied, "NOT_ALLOWED")
 	}
