@@ -19,6 +19,7 @@ import (
 	"go.uber.org/zap/zaptest/observer"
 
 	"example.com/chat"
+	"example.com/chat/internal/base/wait"
 	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/dev/must"
 	"example.com/chat/internal/dev/simnet"
@@ -244,6 +245,49 @@ func TestHandover_NewAddresses(t *testing.T) {
 		messages.finish()
 		assert.True(t, messages.longestGap < 1500*time.Millisecond, "no receipt for %v", messages.longestGap)
 	})
+}
+
+// TestHandover_NewAddressIsNeeded moves a voter while the third one is lost. The
+// leader cannot confirm its term until it has stored the new address, so the
+// requests that wait for that confirmation must not delay the change.
+func TestHandover_NewAddressIsNeeded(t *testing.T) {
+	heavy.OrRace(t)
+	requests := map[string]func(context.Context, *chattest.Cluster, *chattest.Node){
+		"join": func(_ context.Context, _ *chattest.Cluster, lost *chattest.Node) {
+			lost.Wipe()
+			lost.Restart()
+		},
+		"removal": func(ctx context.Context, c *chattest.Cluster, lost *chattest.Node) {
+			operator := c.Leader().Admin()
+			go func() {
+				for wait.Sleep(ctx, time.Millisecond) {
+					_, _ = operator.PlanRemoval(ctx, lost.Name) // fails until the address is stored
+				}
+			}()
+		},
+	}
+
+	for name, request := range requests {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := chattest.New(t, 3)
+				leader := c.Leader()
+				followers := c.Others(leader)
+				moved, lost := followers[0], followers[1]
+
+				moved.Kill()
+				time.Sleep(8 * time.Second) // gossip forgets the old address
+				moved.Move("elsewhere")
+				moved.Options.Seeds = []string{leader.Addr}
+				moved.Restart()
+				time.Sleep(2 * time.Second) // raft finds the new one
+
+				lost.Kill()
+				request(t.Context(), c, lost)
+				assert.NoError(t, moved.Ready(within(t, 30*time.Second)))
+			})
+		})
+	}
 }
 
 // TestHandover_OnlyVoter drains a single node as soon as two others are ready.
