@@ -72,9 +72,9 @@ type keeper struct {
 	recordReads int
 	// hasMore is true if the last pass has left work for the next one.
 	hasMore bool
-	// inherited is the index of the newest base when the reader began. A listing
-	// has shown that the log leads from the anchor to the entry listedUntil.
-	inherited, listedUntil uint64
+	// A listing has shown that the log leads from the anchor to the entry
+	// listedUntil.
+	listedUntil uint64
 
 	// No shortcut begins before nextShortcut. lastBaseErr is the result of the
 	// last attempt to write a base.
@@ -200,7 +200,6 @@ func (k *keeper) pass(ctx context.Context) error {
 		}
 		k.reader = r
 		k.recordReads = 0
-		k.inherited = newest.Index
 		k.listedUntil = 0
 	}
 
@@ -211,6 +210,7 @@ func (k *keeper) pass(ctx context.Context) error {
 
 	// Expiry comes first, because a full bucket rejects the base. But a bucket
 	// that rejects deletions must still get its bases.
+	listErr := k.listLogToShortcuts(ctx, bases)
 	bases, expireErr := k.expire(ctx, bases)
 
 	var baseErr, filesErr error
@@ -224,7 +224,7 @@ func (k *keeper) pass(ctx context.Context) error {
 	if readErr == nil {
 		filesErr = k.continueLater(k.reader.checkFiles(ctx, k.endOfSlice()))
 	}
-	return cmp.Or(readErr, baseErr, expireErr, filesErr)
+	return cmp.Or(readErr, baseErr, listErr, expireErr, filesErr)
 }
 
 // errSliceEnded means that a task has stopped to let the rest of its pass run.
@@ -306,10 +306,7 @@ func (k *keeper) readBases(ctx context.Context, bases []Base) error {
 
 	for _, next := range shortcuts {
 		err := k.reader.readIfDue(ctx, anchor, k.Window, k.endOfSlice())
-		switch {
-		case errors.Is(err, errSliceEnded):
-			return cmp.Or(k.listInheritedLog(ctx), err)
-		case !k.isCorruption(ctx, err), errors.Is(err, errForeignEntries), errors.Is(err, errLogChanged):
+		if !k.isCorruption(ctx, err) || errors.Is(err, errForeignEntries) || errors.Is(err, errLogChanged) {
 			return err
 		}
 

@@ -32,9 +32,6 @@ type progressState struct {
 	position uint64
 	// afterGap is true if the log in the bucket ends before position.
 	afterGap bool
-	// resumedAt is the position that this node has last found in the bucket. The
-	// log up to there may have gaps.
-	resumedAt uint64
 
 	// needsBase is true if no complete base leads to position. breaks counts
 	// the reasons for that, because a base fixes only those before its start.

@@ -97,34 +97,31 @@ func (k *keeper) rest(took time.Duration, err error) {
 	k.lastBaseErr = err
 }
 
-// expiredShortcuts returns the shortcuts that a later one has replaced. The
+// replacedShortcuts returns the shortcuts that a later one has replaced. The
 // replacement must have the age of the interval, so that a restore to just
 // before a recent mistake is fast, too.
-//
-// No time may be lost, so the log must lead from the anchor past an expired
-// shortcut. That is so for the keeper's own shortcuts. An inherited base may be
-// the first one after a gap, so the log must have been checked up to it.
-func (k *keeper) expiredShortcuts(bases []Base) (expired []Base) {
+func (k *keeper) replacedShortcuts(bases []Base) (replaced []Base) {
 	record := &k.reader.record
 	anchor, shortcuts := k.findAnchor(bases)
 	if record.Base != anchor.Prefix() || !record.isGood(anchor) {
 		return nil
 	}
 
-	checked, inherited := k.checkedUntil(), k.inheritedUntil()
 	replaces := func(s Base) bool { return record.isGood(s) && k.age(s) >= k.ShortcutInterval }
 	for i, s := range shortcuts {
-		isRedundant := s.Index > inherited || s.Index <= checked
-		if isRedundant && slices.ContainsFunc(shortcuts[i+1:], replaces) {
-			expired = append(expired, s)
+		if slices.ContainsFunc(shortcuts[i+1:], replaces) {
+			replaced = append(replaced, s)
 		}
 	}
-	return expired
+	return replaced
 }
 
-// inheritedUntil returns the entry after which this keeper has written all
-// bases, and its node has continued the log without a gap.
-func (k *keeper) inheritedUntil() uint64 { return max(k.inherited, k.progress.get().resumedAt) }
+// expiredShortcuts returns the replaced shortcuts to which the log is known to
+// lead from the anchor. Any other may be the first base after a gap, and so the
+// only way to restore the times that follow it.
+func (k *keeper) expiredShortcuts(bases []Base) []Base {
+	return slices.DeleteFunc(k.replacedShortcuts(bases), func(s Base) bool { return s.Index > k.checkedUntil() })
+}
 
 // checkedUntil returns the entry to which the log is known to lead from the
 // anchor.
@@ -132,11 +129,11 @@ func (k *keeper) checkedUntil() uint64 {
 	return max(k.reader.record.Log.Entry, k.reader.record.Known.Entry, k.listedUntil)
 }
 
-// listInheritedLog checks by the keys alone that the log leads to the inherited
-// shortcuts. A long read-back would reach them only after hours, and they would
+// listLogToShortcuts checks by the keys alone that the log leads to the replaced
+// shortcuts. The read-back may reach them only after a day, and they would
 // meanwhile take the place of new ones.
-func (k *keeper) listInheritedLog(ctx context.Context) error {
-	from, until := k.checkedUntil(), k.inheritedUntil()
+func (k *keeper) listLogToShortcuts(ctx context.Context, bases []Base) error {
+	from, until := k.checkedUntil(), newestBase(k.replacedShortcuts(bases)).Index
 	if from >= until {
 		return nil
 	}

@@ -209,6 +209,36 @@ func TestShortcuts_LostObject(t *testing.T) {
 	}
 }
 
+// A shortcut stays while the log does not lead past it, although no read-back
+// has noticed that.
+func TestShortcuts_LogDoesNotLead(t *testing.T) {
+	faults := map[string]func(*fakeCluster){
+		"a lost object":  func(c *fakeCluster) { must.Do(c.bucket.Delete(c.t.Context(), slices.Max(c.keys("log/")))) },
+		"failed uploads": func(c *fakeCluster) { c.onPut("/log/", func(context.Context) error { return errDown }) },
+	}
+	for name, fault := range faults {
+		t.Run(name, func(t *testing.T) {
+			withShortcuts(t, func(t *testing.T, c *fakeCluster) {
+				c.setWindow(7 * 24 * time.Hour)
+				c.work(testInterval / 2)
+				fault(c)
+
+				var seen []Base
+				for range 10 {
+					c.work(testInterval)
+					seen = append(seen, completeBases(c.bases())...)
+				}
+
+				assert.NotEqual(t, seen[0], newestBase(seen), "got no shortcut")
+				isRestorable := c.restorable()
+				for _, s := range seen {
+					assert.True(t, isRestorable[s.Index], "entry %d is lost", s.Index)
+				}
+			})
+		})
+	}
+}
+
 func TestShortcuts_CorruptShortcut(t *testing.T) {
 	withShortcuts(t, func(t *testing.T, c *fakeCluster) {
 		c.onPut("/done-", func(ctx context.Context) error {

@@ -204,7 +204,6 @@ func (u *Uploader) findPosition(ctx context.Context) error {
 		s.turnOn()
 		s.position = position
 		s.afterGap = position != end.Last
-		s.resumedAt = position
 		if needsBase {
 			s.requireBase()
 		}
