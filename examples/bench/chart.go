@@ -3,6 +3,8 @@
 package main
 
 import (
+	"slices"
+
 	"example.com/chat/examples/bench/internal/harness"
 	"example.com/chat/examples/internal/chart"
 )
@@ -14,6 +16,9 @@ type profileChart struct {
 	xUnit  float64 // divides the sizes
 	isLogX bool
 	panels []panel
+
+	// isByMinute plots the minutes of the largest size instead.
+	isByMinute bool
 }
 
 type panel struct {
@@ -33,6 +38,18 @@ var charts = map[string]profileChart{
 			{"99th percentile, ms", "send, p99 ms", true},
 		},
 	},
+	"busy": {
+		xTitle:     "minute",
+		isByMinute: true,
+		panels: []panel{
+			{"Send or delivery, p99 ms", "p99 ms", false},
+			{"Opening of the app, p99 ms", "opening, p99 ms", false},
+			{"Search, p99 ms", "search, p99 ms", false},
+			{"Memory of a node, MiB", "memory, MiB", false},
+			{"Lag of the backup, s", "lag of the backup, s", false},
+			{"Lag of the sink, s", "lag of the sink, s", false},
+		},
+	},
 	"large": {
 		xTitle: "million messages stored",
 		xUnit:  1e6,
@@ -49,6 +66,10 @@ var charts = map[string]profileChart{
 
 // draw returns the SVG for the results of a profile, which are not empty.
 func (c profileChart) draw(p harness.Profile, all results) string {
+	if c.isByMinute {
+		return c.drawMinutes(p, all)
+	}
+
 	out := chart.Chart{XTitle: c.xTitle, IsLogX: c.isLogX}
 	for _, n := range all.sizes() {
 		out.XTicks = append(out.XTicks, float64(n)/c.xUnit)
@@ -67,6 +88,30 @@ func (c profileChart) draw(p harness.Profile, all results) string {
 			}
 		}
 		out.Panels = append(out.Panels, chart.Panel{Title: panel.title, IsLog: panel.isLog, Lines: lines})
+	}
+	return out.SVG()
+}
+
+func (c profileChart) drawMinutes(p harness.Profile, all results) string {
+	const tickDistance = 5
+	n, system := slices.Max(all.sizes()), p.Systems[0].Title
+	out := chart.Chart{XTitle: c.xTitle, XTicks: []float64{0, tickDistance}, Names: []string{system}}
+
+	for _, panel := range c.panels {
+		var line []chart.Point
+		for minute := 1; ; minute++ {
+			s := series{p.Name, n, system, harness.InMinute(panel.figure, minute)}
+			if !slices.ContainsFunc(all, func(r result) bool { return r.series == s }) {
+				break
+			}
+			if value := all.median(s); value > 0 {
+				line = append(line, chart.Point{X: float64(minute), Y: value})
+			}
+			if last := out.XTicks[len(out.XTicks)-1]; float64(minute) > last {
+				out.XTicks = append(out.XTicks, last+tickDistance)
+			}
+		}
+		out.Panels = append(out.Panels, chart.Panel{Title: panel.title, Lines: [][]chart.Point{line}})
 	}
 	return out.SVG()
 }

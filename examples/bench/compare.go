@@ -34,6 +34,10 @@ type comparison struct {
 	// These are the values of the flags.
 	before, texts, s3, wukongim, save, document, dir, keep, cpuProfiles string
 
+	phases  []string
+	rate    float64
+	minutes int
+
 	out      io.Writer
 	progress progress
 
@@ -228,6 +232,9 @@ func (c *comparison) measureProfile(ctx context.Context, p harness.Profile, colu
 					S3:       c.s3,
 					WuKongIM: c.wukongim,
 					Keep:     c.keep,
+					Phases:   c.phases,
+					Rate:     c.rate,
+					Minutes:  c.minutes,
 				}
 				if err := c.runJob(ctx, job, col.binary, repetition); err != nil {
 					errs = errors.Join(errs, fmt.Errorf("%s: %w", c.progress.step, err))
@@ -284,10 +291,12 @@ func (c *comparison) runJob(ctx context.Context, job harness.Job, binary string,
 }
 
 // addResult adds a result. The first result of a profile, a size and a system
-// replaces all results that an earlier run has saved for them.
+// replaces all results that an earlier run has saved for them. With -phases, it
+// replaces only its own figure.
 func (c *comparison) addResult(r result) {
 	c.results = slices.DeleteFunc(c.results, func(old result) bool {
-		return old.isSaved && old.profile == r.profile && old.n == r.n && old.system == r.system
+		isReplaced := c.phases == nil || old.figure == r.figure
+		return isReplaced && old.isSaved && old.profile == r.profile && old.n == r.n && old.system == r.system
 	})
 	c.results = append(c.results, r)
 }

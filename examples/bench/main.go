@@ -88,7 +88,13 @@ func parseArgs(args []string, helpOut io.Writer) (*comparison, error) {
 	set.StringVar(&c.document, "document", "", "`pattern` of Markdown files for -save (default: "+documentName+" there)")
 	set.StringVar(&c.before, "before", "", "`checkout` of an earlier version, which gets a column of its own")
 	set.StringVar(&c.dir, "dir", "", "`directory` on the disk to measure (default: the temporary directory)")
-	set.StringVar(&c.keep, "keep", "", "`directory` in which the profile product keeps its filled data for later runs")
+	set.StringVar(&c.keep, "keep", "", "`directory` in which product and busy keep their filled data for later runs")
+	set.Func("phases", "`phases` of the profile busy, with commas (default: all)", func(list string) error {
+		c.phases = strings.Split(list, ",")
+		return nil
+	})
+	set.Float64Var(&c.rate, "rate", 0, "`messages` a second in busy (default: 2/3 of the highest rate, or else 100)")
+	set.IntVar(&c.minutes, "minutes", 30, "duration of the phase steady of the profile busy")
 	set.StringVar(&c.cpuProfiles, "cpuprofile", "", "`directory` for the CPU profiles of all processes")
 
 	// Flags may stand before, between and after the names of the profiles.
@@ -110,6 +116,8 @@ func parseArgs(args []string, helpOut io.Writer) (*comparison, error) {
 		return nil, errors.New("-document needs -save")
 	case *warm < 0 || *duration < 0 || *repetitions < 0:
 		return nil, errors.New("-warm, -for and -reps must be positive")
+	case c.rate < 0 || c.minutes < 1:
+		return nil, errors.New("-rate and -minutes must be positive")
 	}
 
 	if slices.Equal(names, []string{"all"}) {
@@ -129,6 +137,12 @@ func parseArgs(args []string, helpOut io.Writer) (*comparison, error) {
 		if p.NeedsTexts {
 			if _, err := os.Stat(c.texts); err != nil {
 				return nil, fmt.Errorf("the profile %s needs -texts, a file with a message in each line: %w", name, err)
+			}
+		}
+
+		for _, phase := range c.phases {
+			if !slices.Contains(p.Phases, phase) {
+				return nil, fmt.Errorf("-phases %s: the profile %s has no such phase; see -h", phase, name)
 			}
 		}
 

@@ -97,6 +97,9 @@ func isDetail(r result) bool {
 	if r.system == beforeTitle || (isVariant && r.figure != "send, per second") {
 		return true
 	}
+	if strings.HasPrefix(r.figure, harness.MinutePrefix) { // the chart has it
+		return true
+	}
 	details := []string{", calls", ", allocations", ", reads and writes", ", calls of the Authorizer"}
 	return slices.ContainsFunc(details, func(suffix string) bool { return strings.HasSuffix(r.figure, suffix) })
 }

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"google.golang.org/grpc/codes"
 	"google.golang.org/protobuf/proto"
 
 	"example.com/chat/examples/bench/internal/harness"
@@ -29,6 +30,9 @@ const (
 type browser struct {
 	user string
 
+	// onRejection gets the reason of each attempt that fails. It may be nil.
+	onRejection func(reason string)
+
 	// ctx ends with the connection or the subscription, and has the cause.
 	ctx context.Context
 	end context.CancelCauseFunc
@@ -42,11 +46,15 @@ type browser struct {
 // connect connects a user to one of the nodes, until ctx ends. onFrame gets
 // each SubscribeResponse undecoded, and must not keep it.
 func (b *browser) connect(ctx context.Context, g *gateway, user int, onFrame func([]byte)) error {
+	return b.connectTo(ctx, g.Addrs[user%len(g.Addrs)].Second, user, onFrame)
+}
+
+func (b *browser) connectTo(ctx context.Context, addr string, user int, onFrame func([]byte)) error {
 	b.user = harness.UserName(user)
 	b.waiting = map[uint32]chan *chatpb.SocketResponse{}
 	b.ctx, b.end = context.WithCancelCause(ctx)
 
-	conn, err := dialSocket(b.ctx, g.Addrs[user%len(g.Addrs)].Second, b.user)
+	conn, err := dialSocket(b.ctx, addr, b.user)
 	if err != nil {
 		b.end(err)
 		return err
@@ -115,8 +123,14 @@ func (b *browser) call(method string, request proto.Message) ([]byte, error) {
 			return response.GetResponse(), nil
 		}
 
+		if b.onRejection != nil {
+			b.onRejection(failure.Reason)
+		}
 		rejection := fmt.Errorf("%s: %s", method, failure.Message)
 		if failure.RetryDelay == nil && failure.Reason != "OVERLOADED" {
+			if codes.Code(failure.Code) == codes.Unavailable {
+				b.end(rejection) // a session tries another node
+			}
 			return nil, rejection
 		}
 		delay := max(failure.RetryDelay.AsDuration(), minOverloadDelay)
@@ -139,6 +153,7 @@ func (b *browser) attempt(ctx context.Context, method string, request proto.Mess
 	err := b.socket.writeCall(id, method, request)
 	b.mu.Unlock()
 	if err != nil {
+		b.end(err)
 		return nil, err
 	}
 

@@ -37,13 +37,13 @@ const (
 // Without S3, that is a directory on the disk of their logs.
 func setBucket(o *chat.Options, job harness.Job) (err error) {
 	if job.System.Backup {
-		o.BackupWindow = 7 * 24 * time.Hour
+		o.BackupWindow = backupWindow
 	} else if job.Profile != "files" {
 		return nil
 	}
 
-	if job.S3 == "" {
-		o.Bucket, err = bucket.OpenDir(filepath.Join(job.Dir, "bucket"))
+	if job.S3 == "" || job.Profile == "busy" {
+		o.Bucket, err = bucket.OpenDir(bucketDir(job))
 		return err
 	}
 
@@ -53,6 +53,10 @@ func setBucket(o *chat.Options, job harness.Job) (err error) {
 	o.Bucket, err = s3.Open(fmt.Sprintf("%s/bench-%x?%s", strings.TrimSuffix(location, "/"), sum[:8], query))
 	return err
 }
+
+const backupWindow = 7 * 24 * time.Hour
+
+func bucketDir(job harness.Job) string { return filepath.Join(job.Dir, "bucket") }
 
 // runFiles is the profile files.
 func runFiles(ctx context.Context, c *harness.Cluster) error {

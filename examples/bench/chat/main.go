@@ -40,6 +40,7 @@ func main() {
 			"large":   runLarge,
 			"files":   runFiles,
 			"product": runProduct,
+			"busy":    runBusy,
 		},
 	})
 }
@@ -96,6 +97,9 @@ func nodeOptions(config harness.NodeConfig) chat.Options {
 			return slices.Repeat([]bool{true}, len(actions)), nil
 		}
 	}
+	if config.Job.System.Sink {
+		o.Sinks = map[string]chat.Sink{"push": {Deliver: notifyNobody}}
+	}
 	if config.Joins && len(config.Addrs) > 1 {
 		o.BootstrapExpect = 0
 	}
@@ -147,8 +151,10 @@ func authenticateByName(ctx context.Context) (chat.Identity, error) {
 	if !ok {
 		return chat.Identity{}, errors.New("the request has no token")
 	}
-	return chat.Identity{ID: name, DisplayName: "Name of " + name}, nil
+	return chat.Identity{ID: name, DisplayName: displayName(name)}, nil
 }
+
+func displayName(user string) string { return "Name of " + user }
 
 // withUser returns a context in which gRPC calls act for a user.
 func withUser(ctx context.Context, name string) context.Context {

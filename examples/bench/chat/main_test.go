@@ -47,6 +47,7 @@ func runJob(t *testing.T, job harness.Job) map[string]float64 {
 func TestProfiles(t *testing.T) {
 	sizes := map[string]int{
 		"failover": 2, "load": 300, "lines": 300, "large": 400, "product": 150, "storm": 20, "paced": 500,
+		"busy": 100,
 	}
 	for _, p := range harness.Profiles {
 		for _, s := range p.Systems {

@@ -89,7 +89,9 @@ func runMix(ctx context.Context, c *harness.Cluster) (err error) {
 	if c.For < time.Second { // too few calls for a percentile
 		return nil
 	}
-	return m.measureHighestRate(ctx)
+	measure := func(rate float64) (harness.Timed, error) { return m.measure(ctx, rate) }
+	_, err = measureHighestRate(ctx, c, mixRate, maxMixRate, measure)
+	return err
 }
 
 // createRooms creates the same rooms in each run, with ten messages for each.
@@ -99,7 +101,7 @@ func (m *mix) createRooms(ctx context.Context) error {
 	sizes := rand.NewZipf(random, 2, 2, 48)
 	activity := 0.0
 	for i := range m.rooms {
-		activity += 1 / float64(i+50)
+		activity += roomActivity(i)
 		m.rooms[i].activity = activity
 		users := random.Perm(m.N)
 		size := min(m.N, 2+int(sizes.Uint64()))
@@ -120,6 +122,9 @@ func (m *mix) createRooms(ctx context.Context) error {
 	})
 }
 
+// roomActivity returns the relative rate of the room with a rank.
+func roomActivity(rank int) float64 { return 1 / float64(rank+50) }
+
 // pick returns a random room, and one of its members.
 func (m *mix) pick() (room string, user int) {
 	activity := rand.Float64() * m.rooms[len(m.rooms)-1].activity
@@ -136,47 +141,59 @@ func (m *mix) measure(ctx context.Context, rate float64) (harness.Timed, error) 
 			}
 
 			room, user := m.pick()
-			typing := &chatpb.SendSignalRequest{Target: toRoom(room), Name: "typing"}
-			go m.timeCall(m.browsers[user], "typing", chatpb.EventService_SendSignal_FullMethodName, typing)
-			time.Sleep(typingTime)
-
-			send := newSend(room, harness.Stamp(m.lines[rand.IntN(len(m.lines))]))
-			m.timeCall(m.browsers[user], "send", chatpb.MessageService_Send_FullMethodName, send)
+			_, _ = typeAndSend(&m.timings, m.browsers[user].call, room, m.lines) // records its error
 		})
 	})
 }
 
-// measureHighestRate bisects the logarithm of the rate.
-func (m *mix) measureHighestRate(ctx context.Context) error {
-	low := float64(mixRate)
-	high := float64(maxMixRate)
+// typeAndSend signals "typing", and then sends a random line, which it returns.
+func typeAndSend(
+	t *harness.Timings, call func(string, proto.Message) ([]byte, error), room string, lines []string,
+) (string, error) {
+	go func() {
+		start := time.Now()
+		typing := &chatpb.SendSignalRequest{Target: toRoom(room), Name: "typing"}
+		_, err := call(chatpb.EventService_SendSignal_FullMethodName, typing)
+		t.Add("typing", start, err)
+	}()
+	time.Sleep(typingTime)
+
+	start := time.Now()
+	text := harness.Stamp(lines[rand.IntN(len(lines))])
+	_, err := call(chatpb.MessageService_Send_FullMethodName, newSend(room, text))
+	t.Add("send", start, err)
+	return text, err
+}
+
+// measureHighestRate bisects the logarithm of the rate between low and high.
+func measureHighestRate(
+	ctx context.Context, c *harness.Cluster, low, high float64, measure func(rate float64) (harness.Timed, error),
+) (float64, error) {
 	for range mixBisections {
 		rate := math.Sqrt(low * high)
-		timed, err := m.measure(ctx, rate)
+		timed, err := measure(rate)
 		if err != nil {
-			return err
+			return 0, err
 		}
 
 		keptUp := float64(len(timed.Durations["send"])) > 0.9*rate*timed.Elapsed.Seconds()
-		isFast := max(timed.P99("send"), timed.P99("delivery")) < mixLimit
-		if keptUp && isFast && timed.Failures == 0 {
+		if keptUp && slowestP99(timed) < mixLimit && timed.Failures == 0 {
 			low = rate
 			continue
 		}
 		high = rate
-		if err := m.AwaitRest(ctx, maxRest); err != nil {
-			return err
+		if err := c.AwaitRest(ctx, maxRest); err != nil {
+			return 0, err
 		}
 	}
 
-	m.AddFigure(fmt.Sprintf("highest rate with a p99 below %d ms, per second", mixLimit.Milliseconds()), low)
-	return nil
+	c.AddFigure(fmt.Sprintf("highest rate with a p99 below %d ms, per second", mixLimit.Milliseconds()), low)
+	return low, nil
 }
 
-func (m *mix) timeCall(b *browser, name, method string, request proto.Message) {
-	start := time.Now()
-	_, err := b.call(method, request)
-	m.timings.Add(name, start, err)
+// slowestP99 returns the p99 of sends or that of deliveries, whichever is higher.
+func slowestP99(timed harness.Timed) time.Duration {
+	return max(timed.P99("send"), timed.P99("delivery"))
 }
 
 // connect gives a user a browser. Half of the recipients of a message see it.

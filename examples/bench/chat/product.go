@@ -66,7 +66,7 @@ func openProduct(ctx context.Context, c *harness.Cluster) (p *product, err error
 	if c.N < minProduct {
 		return nil, fmt.Errorf("the product needs a -n of at least %d", minProduct)
 	}
-	if err := installProduct(ctx, c); err != nil {
+	if err := installProduct(ctx, c, "product", (*filler).fill); err != nil {
 		return nil, err
 	}
 

@@ -47,10 +47,14 @@ const (
 	itemsInFlight = 400
 )
 
-// installProduct replaces the empty cluster with one that has the product.
-// Filling three nodes over the network would take several times as long as
-// filling one in this process. So the two other nodes join afterwards.
-func installProduct(ctx context.Context, c *harness.Cluster) error {
+// fillFunc creates the data of a product.
+type fillFunc func(*filler, context.Context) error
+
+// installProduct replaces the empty cluster with one that has a product, which
+// -keep keeps under the given name. Filling three nodes over the network would
+// take several times as long as filling one in this process. So the two other
+// nodes join afterwards.
+func installProduct(ctx context.Context, c *harness.Cluster, name string, fill fillFunc) error {
 	c.KillAll()
 	for i := range c.Addrs {
 		if err := os.RemoveAll(c.NodeConfig(i).Dir()); err != nil {
@@ -58,10 +62,14 @@ func installProduct(ctx context.Context, c *harness.Cluster) error {
 		}
 	}
 
-	filled := filepath.Join(cmp.Or(c.Keep, c.Dir), fmt.Sprint("product-", c.N))
+	if err := os.RemoveAll(bucketDir(c.Job)); err != nil {
+		return err
+	}
+
+	filled := keptPath(c, name)
 	_, err := os.Stat(filled)
 	if errors.Is(err, fs.ErrNotExist) {
-		err = fillDirectory(ctx, c, filled)
+		err = fillDirectory(ctx, c, filled, fill)
 	}
 	if err != nil {
 		return err
@@ -79,9 +87,13 @@ func installProduct(ctx context.Context, c *harness.Cluster) error {
 	return awaitVoters(ctx, c)
 }
 
+func keptPath(c *harness.Cluster, name string) string {
+	return filepath.Join(cmp.Or(c.Keep, c.Dir), fmt.Sprint(name, "-", c.N))
+}
+
 // fillDirectory creates the data directory of a single node with the product.
 // The directory gets its name last, so that no run uses an interrupted fill.
-func fillDirectory(ctx context.Context, c *harness.Cluster, dir string) error {
+func fillDirectory(ctx context.Context, c *harness.Cluster, dir string, fill fillFunc) error {
 	// The fill is not measured, so it may trade memory for time.
 	defer debug.SetGCPercent(debug.SetGCPercent(400))
 
@@ -95,8 +107,7 @@ func fillDirectory(ctx context.Context, c *harness.Cluster, dir string) error {
 	}
 
 	if err = node.Ready(ctx); err == nil {
-		f := &filler{Cluster: c, host: node.Admin()}
-		err = f.fill(ctx)
+		err = fill(&filler{Cluster: c, host: node.Admin()}, ctx)
 	}
 	if err := errors.Join(err, node.Close()); err != nil {
 		return err
@@ -118,16 +129,27 @@ func (f *filler) fill(ctx context.Context) error {
 	}
 	f.community = community.ID
 
-	for _, part := range []struct {
-		name         string
-		count, batch int
-		add          func(ctx context.Context, first int) error
-	}{
+	err = f.addParts(ctx, []fillPart{
 		{"users", f.N, userBatch, f.addUsers},
 		{"messages", f.N, 1, f.addMessage},
 		{"threads", f.N / threadDistance, 1, f.addThread},
 		{"orders", f.N / 2, 1, f.addOrder},
-	} {
+	})
+	if err != nil {
+		return err
+	}
+	return f.addNewcomer(ctx)
+}
+
+// fillPart is a number of items, of which each call of add creates a batch.
+type fillPart struct {
+	name         string
+	count, batch int
+	add          func(ctx context.Context, first int) error
+}
+
+func (f *filler) addParts(ctx context.Context, parts []fillPart) error {
+	for _, part := range parts {
 		start := time.Now()
 		calls := (part.count + part.batch - 1) / part.batch
 		err := harness.ForEach(ctx, calls, itemsInFlight/part.batch, func(call int) error {
@@ -142,7 +164,7 @@ func (f *filler) fill(ctx context.Context) error {
 		}
 		f.PrintLine("added %d %s in %.1f s", part.count, part.name, time.Since(start).Seconds())
 	}
-	return f.addNewcomer(ctx)
+	return nil
 }
 
 // addUsers imports a batch of users, and adds them to the community. Users

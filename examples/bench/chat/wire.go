@@ -13,6 +13,7 @@ import (
 const (
 	socketFrameField  = 4 // SocketResponse.frame
 	frameEventsField  = 1 // SubscribeResponse.events
+	frameCursorField  = 2 // SubscribeResponse.cursor
 	eventMessageField = 3 // Event.message
 	listMessagesField = 1 // ListMessagesResponse.messages
 	roomsCursorField  = 3 // ListRoomsResponse.cursor

@@ -13,6 +13,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"syscall"
 	"time"
 )
@@ -31,6 +32,7 @@ type Cluster struct {
 	Addrs []NodeAddrs
 
 	driver   Driver
+	profiler *profiler
 	isFormed bool // whether all nodes have been ready once
 
 	// The process of a node that is down is nil.
@@ -209,17 +211,18 @@ func (c *Cluster) stop() (err error) {
 }
 
 // runNode runs a node until the standard input ends. Each line of the input is
-// a number of garbage collections, and requests a [Usage] after them.
+// a number of garbage collections, and requests a [Usage] after them, or the
+// name of a section; see [Cluster.BeginSection].
 func runNode(d Driver, argument string) (err error) {
 	var config NodeConfig
 	if err := json.Unmarshal([]byte(argument), &config); err != nil {
 		return err
 	}
-	stopProfile, err := config.Job.startCPUProfile(config.Name())
-	if err != nil {
+	profiler := &profiler{dir: config.Job.CPUProfiles, process: config.Name()}
+	if err := profiler.begin(""); err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, stopProfile()) }()
+	defer func() { err = errors.Join(err, profiler.end()) }()
 
 	// The node starts in the background, because the end of the input has to
 	// end the process even while the node waits for the other nodes.
@@ -228,12 +231,17 @@ func runNode(d Driver, argument string) (err error) {
 	go func() { failed <- serveUsage(d, config, requests) }()
 	go func() {
 		for {
-			var collections int
-			if _, err := fmt.Scanln(&collections); err != nil {
+			var line string
+			if _, err := fmt.Scanln(&line); err != nil {
 				failed <- err
 				return
 			}
-			requests <- collections
+			if collections, err := strconv.Atoi(line); err == nil {
+				requests <- collections
+			} else if err := profiler.begin(line); err != nil {
+				failed <- err
+				return
+			}
 		}
 	}()
 

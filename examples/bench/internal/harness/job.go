@@ -23,7 +23,6 @@ import (
 	"os/exec"
 	"os/signal"
 	"path/filepath"
-	"runtime/pprof"
 	"sync"
 	"time"
 )
@@ -56,9 +55,15 @@ type Job struct {
 	// Dir is an empty directory for the data of the nodes.
 	Dir string
 
-	// Keep is a directory in which the profile product keeps its filled data
-	// for later jobs. If it is empty, each job fills its own.
+	// Keep is a directory in which the profiles product and busy keep their
+	// filled data for later jobs. If it is empty, each job fills its own.
 	Keep string
+
+	// Phases are the parts of the profile that run, or empty for all. Rate and
+	// Minutes describe the steady load of the profile busy.
+	Phases  []string
+	Rate    float64
+	Minutes int
 
 	// Secret is the cluster secret of the nodes. [Job.Run] generates it.
 	Secret string
@@ -200,13 +205,13 @@ func runJob(d Driver, argument string) (err error) {
 		cancel(errors.New("interrupted"))
 	}()
 
-	stopProfile, err := c.startCPUProfile("clients")
-	if err != nil {
+	c.profiler = &profiler{dir: c.CPUProfiles, process: "clients"}
+	if err := c.profiler.begin(""); err != nil {
 		return err
 	}
 	defer func() {
 		err = errors.Join(err, c.stop())
-		err = errors.Join(err, stopProfile())
+		err = errors.Join(err, c.profiler.end())
 	}()
 	if err := c.start(ctx); err != nil {
 		return err
@@ -216,24 +221,6 @@ func runJob(d Driver, argument string) (err error) {
 		return d.Profiles[c.Profile](ctx, c)
 	}
 	return profile.run(ctx, c)
-}
-
-// startCPUProfile profiles this process if the job asks for that.
-func (j Job) startCPUProfile(process string) (stop func() error, err error) {
-	if j.CPUProfiles == "" {
-		return func() error { return nil }, nil
-	}
-	f, err := os.Create(filepath.Join(j.CPUProfiles, process+".pprof"))
-	if err != nil {
-		return nil, err
-	}
-	if err := pprof.StartCPUProfile(f); err != nil {
-		return nil, errors.Join(err, f.Close())
-	}
-	return func() error {
-		pprof.StopCPUProfile()
-		return f.Close()
-	}, nil
 }
 
 // reporter sends the reports of a driver to the command bench. It is safe for

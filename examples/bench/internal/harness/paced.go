@@ -88,15 +88,27 @@ func (c *Cluster) MeasureTimings(ctx context.Context, t *Timings, load func(cont
 	defer stop()
 	group.Go(func() { load(running) })
 	_ = Sleep(ctx, c.Warm) // the next Sleep returns the same error
+	return c.MeasureDuring(t, func() error { return Sleep(ctx, c.For) })
+}
 
+// MeasureDuring returns what t receives during work.
+func (c *Cluster) MeasureDuring(t *Timings, work func() error) (r Timed, err error) {
 	r.Durations = map[string][]time.Duration{}
 	g, err := c.MeasureGrowth(0, func() error {
 		t.set(&r)
-		return Sleep(ctx, c.For)
+		return work()
 	})
 	t.set(nil)
 	r.Growth = g
 	return r, err
+}
+
+// MinutePrefix begins the name of a figure that belongs to one minute of a run.
+const MinutePrefix = "minute "
+
+// InMinute returns the name of a figure for one minute, beginning with 1.
+func InMinute(figure string, minute int) string {
+	return fmt.Sprint(MinutePrefix, minute, ": ", figure)
 }
 
 // P99 returns the 99th percentile of the durations with a name.

@@ -34,6 +34,9 @@ type Profile struct {
 	// Otherwise they are random.
 	NeedsTexts bool
 
+	// Phases are the parts that -phases can select.
+	Phases []string
+
 	// run is nil if the function is in [Driver.Profiles].
 	run func(context.Context, *Cluster) error
 }
@@ -68,6 +71,9 @@ type System struct {
 
 	// Backup gives the nodes of chat a continuous backup to a directory.
 	Backup bool
+
+	// Sink gives the nodes of chat a sink that looks for users to notify.
+	Sink bool
 }
 
 var (
@@ -355,6 +361,27 @@ var Profiles = []Profile{
 		Warm:        12 * time.Second, // longer than the pauses of indexing
 		For:         2 * time.Second,
 		Repetitions: 1,
+	},
+	{
+		Name: "busy",
+		Help: `The traffic of mix on a product of n users, with a backup and a sink. Up
+			to 200,000 users have rooms with history. 3,000 of them are online, and
+			they come and go. See -keep. The phases are:
+			rate: a minute at 100 a second, then the highest rate in steps of -for.
+			steady: -minutes at -rate, with a base backup.
+			faults: at -rate, the leader is killed, and then replaced.
+			overload: three times -rate for half a minute.
+			idle: 15,000 pages do nothing.
+			restore: a node is restored from the backup.`,
+		Systems: []System{
+			{Title: "chat", Driver: "chat", Protocol: WebSocket, Nodes: 3, Authorizer: true, Backup: true, Sink: true},
+		},
+		Phases:      []string{"rate", "steady", "faults", "overload", "idle", "restore"},
+		N:           []int{3000, 1_000_000},
+		Warm:        2 * time.Second,
+		For:         10 * time.Second,
+		Repetitions: 1,
+		NeedsTexts:  true,
 	},
 }
 
