@@ -32,7 +32,7 @@ plugins:
       - features=size+marshal+unmarshal+pool
       - pool=example.com/chat/internal/state/fsmpb.Entry # adds ResetVT, which keeps the memory
       - pool=example.com/chat/internal/state/fsmpb.Command
-  # The description of the methods for HTTP clients. The streams of EventService are missing, because they are no plain JSON.
+  # The description of the methods for HTTP clients. The streams of EventService are missing, because they are not plain JSON.
   - local: .bin/protoc-gen-openapiv2
     out: rpc/web
     strategy: all

@@ -360,8 +360,8 @@ func (m *Membership) checkServer(ctx context.Context, s nodeinfo.Server) (info n
 
 // lacksSpace reports whether the cluster must reject new data. That is the case
 // if some voters have little free disk space, and the other voters that respond
-// are no quorum. The disks of a quorum must never become full, because the
-// cluster could then not even commit the deletion of data.
+// do not form a quorum. The disks of a quorum must never become full, because
+// the cluster could then not even commit the deletion of data.
 func lacksSpace(servers []nodeinfo.Server, contacts map[string]contact) bool {
 	var voters, low, enough int
 	for _, s := range servers {

@@ -87,8 +87,9 @@ func mustAskLeader(servers []nodeinfo.Server, self nodeinfo.Info, removals []nod
 // has to catch up. Unless [Membership.MayHandOver], it returns at once.
 //
 // It gives up if ctx ends, and with [chaterr.ErrNoLeader] if no leader responds
-// for [Options.StallTimeout]. That is no error if the node has nothing to hand
-// over, or if all other servers stop, too, and it has waited for no successor.
+// for [Options.StallTimeout]. That is not an error if the node has nothing to
+// hand over, or if all other servers stop, too, and it has waited for no
+// successor.
 func (m *Membership) AwaitHandover(ctx context.Context) error {
 	if !m.MayHandOver() {
 		return nil
@@ -148,9 +149,9 @@ func (m *Membership) isClusterStopping(ctx context.Context) bool {
 	return found.staying == 0 && (found.silent == 0 || m.hasEndedQuorum.Load())
 }
 
-// QuorumNeedsCopy reports whether the voters that stay are no quorum, and a
-// successor makes progress with its copy. It calls all servers, which takes up to
-// a second.
+// QuorumNeedsCopy reports whether the remaining voters do not form a quorum,
+// and a successor makes progress with its copy. It calls all servers, which
+// takes up to a second.
 func (m *Membership) QuorumNeedsCopy(ctx context.Context) bool {
 	found := m.takeCensus(ctx)
 	return found.copying > 0 && found.stayingVoters <= found.voters/2
@@ -159,7 +160,7 @@ func (m *Membership) QuorumNeedsCopy(ctx context.Context) bool {
 // census has the numbers of servers that a draining node has found.
 type census struct {
 	silent  int // neither respond nor reject the call
-	staying int // respond, do not drain, and are no read replicas
+	staying int // respond, do not drain, and are not read replicas
 	copying int // stay, and make progress with their copy
 
 	voters, stayingVoters int

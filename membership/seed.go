@@ -209,9 +209,10 @@ func (c seedCheck) checkSilence() error {
 		}
 	}
 
-	// A node that is no seed must not take the place of a silent seed, which may
-	// have the data of a cluster to which the other nodes were added later. That
-	// is unavoidable only if the seeds work, but are too few to form the cluster.
+	// A node that is not a seed must not take the place of a silent seed, which
+	// may have the data of a cluster to which the other nodes were added later.
+	// That is unavoidable only if the seeds work, but are too few to form the
+	// cluster.
 	hasEnoughSeeds := len(c.responses)+len(silent)+1 >= len(c.candidates)
 	mustWait := len(silent) > 0 && (hasEnoughSeeds || len(c.responses) == 0)
 	if n, ok := findFirst(c.candidates, c.isNoSeed); ok && mustWait {

@@ -85,7 +85,7 @@ func TestCheckSeeds(t *testing.T) {
 		"a better candidate":             {nodes{n2, n3, n4, newNode("n1")}, `until gossip sees node "n1"`},
 		"a proposer with the same ID":    {nodes{n2, n3, n4, namesake}, "forming a cluster with other nodes"},
 		"three silent nodes":             {nodes{n2, n3, n4, silent, silent, silent}, "10.0.0.3 and 2 more"},
-		"a candidate that is no seed":    {nodes{n2, n3, silent}, `put the address of node "n4"`},
+		"a candidate that is not a seed": {nodes{n2, n3, silent}, `put the address of node "n4"`},
 		"no record":                      {nodes{}, "waiting for the seed chat:1,"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -114,7 +114,8 @@ func TestCheckSeeds_LoadBalancer(t *testing.T) {
 	}
 }
 
-// A node that returns with an empty directory or another ID is no load balancer.
+// A node that returns with an empty directory or another ID is not a load
+// balancer.
 func TestCheckSeeds_ReplacedNode(t *testing.T) {
 	n := newNode("n5")
 	check := newSeedCheck(1, func(byte) nodeinfo.Info { return n })

@@ -109,7 +109,7 @@ func checkResult(before, after []serverState, maxVoters int) string {
 	case len(staying) == 0 || slices.ContainsFunc(staying, isNotReady):
 		return ""
 	case len(staying) == 2 && maxVoters > 1 && countServers(voters, serverState.stays) <= len(voters)/2:
-		return "the two servers that stay are no quorum"
+		return "the two servers that stay do not form a quorum"
 	case len(staying) < 3 && !allWork:
 		return ""
 	case slices.ContainsFunc(after, func(s serverState) bool { return s.Leaving }):

@@ -241,8 +241,8 @@ func newPhoto() []byte {
 	return append([]byte("\x89PNG\r\n\x1a\n"), photo...)
 }
 
-// keepSending sends messages until ctx ends. A failure is no error, because the
-// room or the nodes may be gone.
+// keepSending sends messages until ctx ends. A failure is not an error, because
+// the room or the nodes may be gone.
 func (d *disaster) keepSending(ctx context.Context, c *client.Client, room string, photos bool, pause time.Duration) {
 	for ; ctx.Err() == nil; time.Sleep(pause) {
 		s := &send{room: room, sent: time.Now()}

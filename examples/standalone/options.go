@@ -36,8 +36,8 @@ func (f flags) nodeOptions() (o chat.Options, err error) {
 	}
 
 	if o.PeerTLS, err = f.tls.Config(); err != nil {
-		// This is no UsageError, because the files may be missing only until a
-		// tool has written them.
+		// This is not a UsageError, because the files may be missing only until
+		// a tool has written them.
 		return o, err
 	}
 	if o.PeerTLS != nil && o.PeerTLS.GetCertificate == nil {

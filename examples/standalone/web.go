@@ -102,7 +102,8 @@ func checkHost(next http.Handler, known func() []string) http.Handler {
 		name := (&url.URL{Host: r.Host}).Hostname()
 		hasName := func(knownURL string) bool {
 			u, err := url.Parse(knownURL)
-			// The origin of an app has a host that is no name of this node.
+			// The origin of an app has a host that is not one of this node's
+			// names.
 			isWebURL := err == nil && (u.Scheme == "http" || u.Scheme == "https")
 			return isWebURL && strings.EqualFold(u.Hostname(), name)
 		}

@@ -20,7 +20,7 @@ import (
 )
 
 const (
-	// unfinishedDir has the files that Put is writing. It is no valid key.
+	// unfinishedDir has the files that Put is writing. It is not a valid key.
 	unfinishedDir = ".unfinished"
 	// leftoverAge is the time without a write after which an unfinished file
 	// counts as the leftover of a crash. A younger file may belong to another
@@ -228,7 +228,7 @@ func (d *Dir) Delete(ctx context.Context, key string) error {
 	return d.syncParents(key)
 }
 
-// List implements [Bucket]. It omits files whose paths are no valid keys. A
+// List implements [Bucket]. It omits files whose paths are not valid keys. A
 // file system does not sort names, so List reads a whole directory before it
 // returns a key of that directory. Use one long sequence rather than many short
 // ones. A directory of more than 65,536 names needs a temporary file.

@@ -53,7 +53,7 @@ type VerifiedBucket struct {
 // another reason, such as an owner of the bucket that has uploaded nothing, or
 // whose backup ended more than a minute ago without a clean shutdown. In both
 // cases, [VerifiedBucket.Ranges] has the times that are left. An earlier gap
-// in the backup is no error, and only divides the ranges.
+// in the backup is not an error, and only divides the ranges.
 func VerifyBucket(ctx context.Context, b bucket.Bucket, options ...VerifyOption) (v VerifiedBucket, err error) {
 	defer addPrefix(&err, "chat: verify the bucket")
 	if b == nil {

@@ -53,7 +53,7 @@ func TestAudit_Reads(t *testing.T) {
 		sent := must.Get(alice.Send(ctx, client.ToUser("bob"), client.Draft{Attachments: []client.Attachment{file}}))
 		room := client.ToRoom(sent.RoomID)
 
-		collect(t, n.Admin().History(ctx, room, client.Query{})) // the application is no operator
+		collect(t, n.Admin().History(ctx, room, client.Query{})) // the application is not an operator
 		collect(t, tool.History(ctx, room, client.Query{}))
 		expectLine("ReadMessages", sent.RoomID)
 		must.Get(tool.Post(ctx, client.ToRoom(sent.RoomID), client.Draft{Text: "secret"}))

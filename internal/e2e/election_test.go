@@ -36,7 +36,7 @@ func (f *firewall) option() chattest.Option {
 
 func (f *firewall) block(from, to *chattest.Node) { f.rules.Store([2]string{from.Addr, to.Addr}, true) }
 
-// TestElection_HealthyLeaderStays repeats disturbances that are no reason for an
+// TestElection_HealthyLeaderStays repeats disturbances that do not justify an
 // election.
 func TestElection_HealthyLeaderStays(t *testing.T) {
 	heavy.OrRace(t)

@@ -208,7 +208,8 @@ func TestRequester_Erasure(t *testing.T) {
 }
 
 // TestRequester_LatePost: what a bot says in its direct room is erased with the
-// other user, so it must not arrive after the erasure. A retry is no late post.
+// other user, so it must not arrive after the erasure. A retry is not a late
+// post.
 func TestRequester_LatePost(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx := t.Context()

@@ -21,7 +21,7 @@ func (t *tx) createSession(c *CreateSession) *Result {
 	a := t.activeAccount(c.Account)
 	switch {
 	case len(c.TokenHash) != sha256.Size:
-		return malformed("token_hash is no SHA-256 hash")
+		return malformed("token_hash is not a SHA-256 hash")
 	case a == nil:
 		return newRejection(fsmpb.Reason_REASON_NO_SUCH_USER)
 	case a.PasswordVersion != c.PasswordVersion:
@@ -74,7 +74,7 @@ func (t *tx) addSession(account uint64, a *fsmpb.Account, tokenHash []byte, s *f
 	k := tokenKey(tokenHash)
 	switch {
 	case len(tokenHash) != sha256.Size:
-		return malformed("token_hash is no SHA-256 hash")
+		return malformed("token_hash is not a SHA-256 hash")
 	case t.has(k):
 		return invalid("another session has this token; retry the call, which creates a new token")
 	case len(s.Label) > MaxDisplayName:

@@ -11,9 +11,9 @@ import (
 	"example.com/chat/internal/state/fsmpb"
 )
 
-// An export reads rooms in the form in which an import takes them. It is no
-// snapshot: each page has a view of its own. account_export.go has the export of
-// one user's data, which has another purpose and another format.
+// An export reads rooms in the form in which an import takes them. It is not a
+// snapshot: each page has a view of its own. account_export.go has the export
+// of one user's data, which has another purpose and another format.
 
 const (
 	// maxExportCost is the number of records that a page of an export examines,

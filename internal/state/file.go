@@ -56,7 +56,7 @@ func (t *tx) reserveFile(c *ReserveFile) *Result {
 	case f != nil:
 		return invalid("the file ID is in use; upload the file again")
 	case !ValidFileID(c.Id):
-		return malformed("id is no file ID")
+		return malformed("id is not a file ID")
 	case len(c.Name) > MaxDisplayName:
 		return tooLong("name", MaxDisplayName)
 	case len(c.UrlKey) > sha256.Size:
@@ -85,7 +85,7 @@ func (t *tx) reserveFile(c *ReserveFile) *Result {
 func (t *tx) confirmFile(c *ConfirmFile) *Result {
 	switch f := t.file(c.Id); {
 	case len(c.Sha256) != sha256.Size:
-		return malformed("sha256 is no SHA-256 hash")
+		return malformed("sha256 is not a SHA-256 hash")
 	case len(c.MediaType) > MaxDisplayName:
 		return tooLong("media_type", MaxDisplayName)
 	case !isCharged(f) || f.Account != t.uploader():
@@ -143,7 +143,7 @@ func (t *tx) changeFiles(ids []string, change func(id string, f *fsmpb.File)) *R
 	}
 	for _, id := range ids {
 		if !ValidFileID(id) {
-			return malformed("one of the IDs is no file ID")
+			return malformed("one of the IDs is not a file ID")
 		}
 		change(id, t.file(id))
 	}

@@ -115,8 +115,8 @@ func (v *View) readsFileOfMessage(account uint64, f *fsmpb.File, nowMS int64) (o
 	return ok && err == nil
 }
 
-// seesRoom reports whether [View.VisibleRoom] returns a room that is no thread.
-// Operators list all rooms.
+// seesRoom reports whether [View.VisibleRoom] returns a room that is not a
+// thread. Operators list all rooms.
 func (v *View) seesRoom(account, room uint64) bool {
 	rec := v.room(room)
 	if isVisible(rec, v.member(account, room)) {

@@ -63,7 +63,7 @@ func applyHostProfile(p *fsmpb.Profile, c *SetHostProfile) (changed bool) {
 
 // changesHostField reports whether a command would change a field that belongs
 // to the application. A form sends its unchanged fields too, so an equal value
-// is no change.
+// does not count as a change.
 func changesHostField(c *UpdateAccount, p *fsmpb.Profile) bool {
 	// Nobody sees the ID of a user of the application, so a chosen name could
 	// imitate anybody.

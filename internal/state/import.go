@@ -352,7 +352,8 @@ func (im *importer) createNamedRoom() (room uint64, rejection *Result) {
 }
 
 // ensureAccount returns the account of a user, and creates a missing one. The
-// source has told its users apart, so names that look alike are no obstacle.
+// source has told its users apart, so names that look alike are not an
+// obstacle.
 func (im *importer) ensureAccount(user uint32) uint64 {
 	u := im.command.Users[user]
 	if im.accounts[user] != 0 {

@@ -19,7 +19,7 @@ func checkImportedMembership(c *ImportedMembership, isUnknown func(user uint32) 
 	case c.Role < 0 || c.Role > RoleOwner || c.Role == RoleNone:
 		return invalid("no membership can have this role; use BANNED, or one from INVITED to OWNER")
 	case c.RestrictedBy < 0 || c.RestrictedBy > roleOperator:
-		return invalid("restricted_by is no role; use MODERATOR, OWNER or NOBODY")
+		return invalid("restricted_by is not a role; use MODERATOR, OWNER or NOBODY")
 	case level < 0 || level > NotifyNone:
 		return invalid("the notification level is unknown; use ALL, MENTIONS or NONE")
 	}

@@ -177,7 +177,7 @@ func TestImportMessages_Quiet(t *testing.T) {
 		t.Errorf("got %+v, %v, want nothing unread", r, err)
 	}
 	if events := h.eventsSince(v.accountID("ben"), Position{}, 10); len(events) > 0 {
-		t.Errorf("a sender who is no member gets %+v", events)
+		t.Errorf("a sender who is not a member gets %+v", events)
 	}
 }
 

@@ -60,7 +60,7 @@ func (m *model) ensureRoom(p *EnsureRoom, r *Result) fsmpb.Reason {
 	room.rules = &Rules{Invite: cmp.Or(cmp.Or(p.Rules, room.rules).GetInvite(), fsmpb.Role_ROLE_NOBODY)}
 	setIfPresent(&room.topic, p.Topic)
 	if p.AvatarUri != nil {
-		m.setAvatar(0, &room.avatar, *p.AvatarUri) // which is no file, and cannot fail
+		m.setAvatar(0, &room.avatar, *p.AvatarUri) // which is not a file, and cannot fail
 		room.avatarFromHost = room.avatar != ""
 	}
 

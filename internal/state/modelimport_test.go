@@ -80,7 +80,7 @@ func (m *model) openImportRoom(p *ImportMessages) (room uint64, isNew bool) {
 }
 
 // rejectsUser reports whether an import into a room that was not deleted has an
-// unconfirmed user who has a password or is no person.
+// unconfirmed user who has a password or is not a person.
 func (m *model) rejectsUser(p *ImportMessages) bool {
 	if room := m.rooms[m.importedRooms[p.RoomKey]]; room != nil && room.deleted {
 		return false

@@ -15,7 +15,7 @@ import (
 // before the log could be wrong when the command is applied.
 func (t *tx) checkOperation(c *Command) *Result {
 	if len(c.OperationId) != 16 {
-		return malformed("operation_id is no ULID")
+		return malformed("operation_id is not a ULID")
 	}
 
 	t.operationID = newOperationID(c)

@@ -151,8 +151,8 @@ func (t *tx) setQuota(account uint64, bytes int64) {
 const firstPool = 1 << 63
 
 // joinPool puts a new account into the pool of its kind and network, unless
-// network is 0. Such accounts cost nothing, so limits for each of them would be
-// no limits. Guests stay in their pool, and persons leave it after
+// network is 0. Such accounts cost nothing, so limits for each of them would
+// limit nothing. Guests stay in their pool, and persons leave it after
 // NewAccountTime.
 func (t *tx) joinPool(account uint64, kind AccountKind, network uint32) {
 	if network == 0 {

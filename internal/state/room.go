@@ -112,7 +112,8 @@ func (t *tx) updateRoom(c *UpdateRoom) *Result {
 	}
 
 	details := t.details(c.Room)
-	// A form sends its unchanged fields too, so an equal value is no change.
+	// A form sends its unchanged fields too, so an equal value does not count
+	// as a change.
 	changesData := c.Data != nil && *c.Data != details.Data
 	changesAvatar := c.AvatarUri != nil && *c.AvatarUri != details.AvatarUri
 	switch {

@@ -80,8 +80,8 @@ var (
 	noMember = &fsmpb.Member{Left: true}
 )
 
-// appearedAlways is the AppearedIndex of a bot. A bot is no customer, and users
-// must be able to mention it before it has said anything.
+// appearedAlways is the AppearedIndex of a bot. A bot is not a customer, and
+// users must be able to mention it before it has said anything.
 const appearedAlways = math.MaxUint64
 
 // recordAppearance stores that a message or a reaction names the account of an

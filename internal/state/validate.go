@@ -56,7 +56,7 @@ func checkAttachment(a *Attachment) *Result {
 	case len(a.MediaType) > MaxDisplayName:
 		return tooLong("attachments.media_type", MaxDisplayName)
 	case len(a.Sha256) != 0 && len(a.Sha256) != sha256.Size:
-		return invalid("attachments.sha256 is no SHA-256 hash; send its %d bytes, or omit it", sha256.Size)
+		return invalid("attachments.sha256 is not a SHA-256 hash; send its %d bytes, or omit it", sha256.Size)
 	case len(a.Data) > MaxAttachmentData:
 		return tooLong("attachments.data", MaxAttachmentData)
 	case len(a.ThumbnailUri) > MaxURI:
@@ -127,7 +127,7 @@ func checkRules(r *Rules) *Result {
 
 func checkRuleRole(field string, role Role) *Result {
 	if role != 0 && (role < RoleReader || role > fsmpb.Role_ROLE_NOBODY) {
-		return invalid("%s is no role of a member; use READER, MEMBER, MODERATOR, OWNER or NOBODY", field)
+		return invalid("%s is not a valid role for a member; use READER, MEMBER, MODERATOR, OWNER or NOBODY", field)
 	}
 	return nil
 }

@@ -15,8 +15,8 @@ import (
 // message in another way. To import a file, use package importer.
 //
 // The call is idempotent, and adds nothing twice. Retry it until it succeeds
-// before you import newer messages into the same room. A bad message is no
-// error of the call, so check the notes in the response.
+// before you import newer messages into the same room. A bad message does not
+// fail the call, so check the notes in the response.
 // [adminpb.HostServiceClient] describes all rules.
 //
 // Errors: [client.ErrNoSuchRoom], [client.ErrNameTaken] for a room that no

@@ -203,8 +203,9 @@ type HostServiceClient interface {
 	// takes. AdminService.ListRooms finds their IDs, ExportUsers describes the
 	// users whom the records name, and ReadFile returns their files.
 	//
-	// An export has nothing that is deleted, erased or expired. It is no snapshot:
-	// each page has the state at its own time. A page token is valid on all nodes.
+	// An export has nothing that is deleted, erased or expired. It is not a
+	// snapshot: each page has the state at its own time. A page token is valid on
+	// all nodes.
 	ExportRooms(ctx context.Context, in *ExportRoomsRequest, opts ...grpc.CallOption) (*ExportRoomsResponse, error)
 	// ExportUsers returns the accounts of some users, in the form that
 	// ImportMessages takes. It returns no passwords, sessions or rights of
@@ -519,8 +520,9 @@ type HostServiceServer interface {
 	// takes. AdminService.ListRooms finds their IDs, ExportUsers describes the
 	// users whom the records name, and ReadFile returns their files.
 	//
-	// An export has nothing that is deleted, erased or expired. It is no snapshot:
-	// each page has the state at its own time. A page token is valid on all nodes.
+	// An export has nothing that is deleted, erased or expired. It is not a
+	// snapshot: each page has the state at its own time. A page token is valid on
+	// all nodes.
 	ExportRooms(context.Context, *ExportRoomsRequest) (*ExportRoomsResponse, error)
 	// ExportUsers returns the accounts of some users, in the form that
 	// ImportMessages takes. It returns no passwords, sessions or rights of

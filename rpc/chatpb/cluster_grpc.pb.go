@@ -30,7 +30,7 @@ const (
 // ClusterService reports the state of the cluster.
 type ClusterServiceClient interface {
 	// GetStatus returns the state of the responding node. If a user calls over
-	// gRPC and is no guest, it also returns the servers of the cluster. A node
+	// gRPC and is not a guest, it also returns the servers of the cluster. A node
 	// responds even if it has no leader, is draining or has failed, and never
 	// waits for a newer state.
 	//
@@ -78,7 +78,7 @@ func (c *clusterServiceClient) GetSettings(ctx context.Context, in *GetSettingsR
 // ClusterService reports the state of the cluster.
 type ClusterServiceServer interface {
 	// GetStatus returns the state of the responding node. If a user calls over
-	// gRPC and is no guest, it also returns the servers of the cluster. A node
+	// gRPC and is not a guest, it also returns the servers of the cluster. A node
 	// responds even if it has no leader, is draining or has failed, and never
 	// waits for a newer state.
 	//

@@ -77,7 +77,7 @@ const (
 //     authenticated call. A new socket has only 10 seconds for the first one.
 //   - 1001: the node is shutting down, was removed, has failed or is stalled.
 //     Continue on another node, or through the load balancer on a new socket.
-//   - 1002, 1003, 1007: a message violates RFC 6455, is text, or is no valid
+//   - 1002, 1003, 1007: a message violates RFC 6455, is text, or is not a valid
 //     SocketRequest.
 //   - 1008: the client has sent too many frames that start no call, such as
 //     pings, fragments and rejected calls. It may send a burst of 500 such

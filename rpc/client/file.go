@@ -114,8 +114,8 @@ const storedFilePrefix = "chat-file:"
 // [Attachment.IsLinkPreview].
 const LinkPreviewType = "text/x-link-preview"
 
-// IsLinkPreview reports whether the attachment describes a web page, and is no
-// file. URI is then the link, Name the title of the page, and Data its
+// IsLinkPreview reports whether the attachment describes a web page, and is not
+// a file. URI is then the link, Name the title of the page, and Data its
 // description. Only the application adds such attachments, for example with
 // package linkpreview. A node drops the previews that a user sends.
 //

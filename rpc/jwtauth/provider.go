@@ -112,7 +112,7 @@ func (p *provider) fetch(ctx context.Context) error {
 	}
 
 	if len(set.keys) == 0 {
-		return fmt.Errorf("fetch the keys from %s: the response (status %d) is no JWK Set with a public key for signatures",
+		return fmt.Errorf("fetch the keys from %s: the response (status %d) is not a JWK Set with a public key for signatures",
 			req.URL.Host, res.StatusCode)
 	}
 	p.keys.Store(set)

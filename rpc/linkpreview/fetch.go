@@ -87,7 +87,7 @@ func domainOf(link *url.URL) string {
 	return cmp.Or(domain, host)
 }
 
-// followRedirects requests a link, and returns the first response that is no
+// followRedirects requests a link, and returns the first response that is not a
 // redirect. Each redirect must pass parseLink. An [http.Client] would convert a
 // host of any length to Punycode before its CheckRedirect, which takes seconds.
 func followRedirects(ctx context.Context, transport *http.Transport, link *url.URL) (*http.Response, error) {

@@ -72,7 +72,7 @@ func firstLink(text string) *url.URL {
 }
 
 // toAddress returns the address to which a literal leads, with its scheme. It
-// returns "" if the literal is no link to a web page. before is the text in
+// returns "" if the literal is not a link to a web page. before is the text in
 // front of the literal.
 func toAddress(before, token string) string {
 	if m := labeled.FindStringSubmatch(token); m != nil {

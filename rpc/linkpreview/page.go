@@ -31,7 +31,7 @@ type page struct{ title, description string }
 
 // parsePage returns the title and the description of an HTML document. It
 // prefers those of Open Graph (ogp.me). A document that breaks off after its
-// title is no error.
+// title is not an error.
 func parsePage(r io.Reader, contentType string) (page, error) {
 	var title, description, graphTitle, graphDescription string
 	pictures := 0 // open svg elements, which have titles of their own
@@ -91,7 +91,7 @@ func decode(r io.Reader, contentType string) io.Reader {
 }
 
 // tagOf returns "a" for <a>, "/a" for </a>, and "a/" for <a/>. It returns ""
-// for a token that is no tag.
+// for a token that is not a tag.
 func tagOf(t html.Token) string {
 	switch t.Type {
 	case html.StartTagToken:

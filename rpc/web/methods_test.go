@@ -157,7 +157,7 @@ func requests(room string) []proto.Message {
 		&chatpb.ListMessagesRequest{Target: toRoom},
 		&chatpb.BatchGetMessagesRequest{RoomId: room, Seqs: []uint64{1}},
 		&chatpb.UpdateMessageRequest{OperationId: id(), RoomId: room, Seq: 1, Text: "hello"},
-		// fails, because the caller is no bot
+		// fails, because the caller is not a bot
 		&chatpb.AppendMessageRequest{RoomId: room, Seq: 1, Text: "hello"},
 		&chatpb.StopMessageRequest{RoomId: room, Seq: 1},
 		&chatpb.ReactRequest{OperationId: id(), RoomId: room, Seq: 1, Key: "👍"},

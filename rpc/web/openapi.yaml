@@ -2039,7 +2039,7 @@ paths:
     post:
       summary: |-
         GetStatus returns the state of the responding node. If a user calls over
-        gRPC and is no guest, it also returns the servers of the cluster. A node
+        gRPC and is not a guest, it also returns the servers of the cluster. A node
         responds even if it has no leader, is draining or has failed, and never
         waits for a newer state.
       description: 'Callers: everyone. See AccountService for the definition of users.'
@@ -2957,8 +2957,9 @@ paths:
         takes. AdminService.ListRooms finds their IDs, ExportUsers describes the
         users whom the records name, and ReadFile returns their files.
       description: |-
-        An export has nothing that is deleted, erased or expired. It is no snapshot:
-        each page has the state at its own time. A page token is valid on all nodes.
+        An export has nothing that is deleted, erased or expired. It is not a
+        snapshot: each page has the state at its own time. A page token is valid on
+        all nodes.
       operationId: HostService_ExportRooms
       responses:
         "200":

@@ -59,7 +59,7 @@ func decodeSocketRequest(data []byte) (*chatpb.SocketRequest, error) {
 	r := &chatpb.SocketRequest{}
 	decode := func(to any) error { return proto.Unmarshal(data, to.(proto.Message)) }
 	if err := guard.ReceiveRequest(decode, r); err != nil {
-		return nil, &closeError{ws.StatusInvalidFramePayloadData, "the message is no SocketRequest"}
+		return nil, &closeError{ws.StatusInvalidFramePayloadData, "the message is not a SocketRequest"}
 	}
 
 	if r.Id == 0 {

@@ -79,7 +79,7 @@ func TestSocketConn_Backlog(t *testing.T) {
 		"slow link, small messages": {8000, 2000, 100},
 		"slow link, large message":  {8000, 1, 200 << 10},
 		"the write blocks for long": {48000, 1, 4 << 20},
-		"pongs are no flood":        {0, 2 * wasteBurst, pingBytes},
+		"pongs are not a flood":     {0, 2 * wasteBurst, pingBytes},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -124,7 +124,8 @@ func TestSocketConn_Fragments(t *testing.T) {
 	})
 }
 
-// The time in which the node does not read is no silence of the client.
+// The time in which the node does not read does not count as the client's
+// silence.
 func TestSocketConn_Pauses(t *testing.T) {
 	for name, result := range map[string]error{
 		"the listener delays a read": nil,

@@ -193,7 +193,7 @@ func (s *sender) isProbeFor(probe, e *element) bool {
 // only a rejection, and no 5xx.
 func (s *sender) newStub(e *element) *element {
 	stub := proto.CloneOf(e.Proto)
-	stub.Cursor += ".stub" // so that the event itself is no duplicate of it
+	stub.Cursor += ".stub" // so that the event itself is not a duplicate of it
 	removeContent(stub.ProtoReflect())
 	head, _ := s.encodeHead(stub) // the event itself could be encoded
 	return &element{Event: e.Event, head: head, tail: []byte(`"notify":[],"probe":true}`), isStub: true}

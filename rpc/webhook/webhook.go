@@ -100,7 +100,7 @@ const (
 	// message may have been deleted meanwhile, or a user may have left its room.
 	maxSendTime = time.Minute
 
-	// minTimeout is the time below which a failure is no timeout.
+	// minTimeout is the time below which a failure is not a timeout.
 	minTimeout = time.Second
 
 	requestTimeout = 15 * time.Second
@@ -113,7 +113,7 @@ var errRetryLater = errors.New("the events wait")
 // errRejected stands for a status with which a receiver blames the request.
 var errRejected = errors.New("the request was rejected")
 
-// errFlaky ends a call in which a suspect was no poison.
+// errFlaky ends a call in which a suspect was not poison.
 var errFlaky = errors.New("the receiver accepts an event that it has rejected before; check all its instances")
 
 // sender sends events to one receiver.
@@ -142,7 +142,7 @@ type sender struct {
 // progress describes the delivery of one event.
 type progress struct {
 	isDone       bool
-	isAccepted   bool // with some of its users, so its content is no poison
+	isAccepted   bool // with some of its users, so its content is not poison
 	skippedParts int  // see maxSkippedParts
 
 	// notified has the users of the elements that are done. A call can fail in

@@ -267,8 +267,8 @@ func (p *proxy) countNotified() int {
 	return len(notified)
 }
 
-// A receiver rejects some users of an announcement. That is no reason to skip the
-// other users, also if a timeout has made the requests small.
+// A receiver rejects some users of an announcement. That is not a reason to
+// skip the other users, also if a timeout has made the requests small.
 func TestDeliver_RejectedUsers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		unknown := regexp.MustCompile(`"user\d"`)
@@ -290,8 +290,9 @@ func TestDeliver_RejectedUsers(t *testing.T) {
 	})
 }
 
-// Failed probes are no progress. If each element of a large poison event were one,
-// the node would cancel each call before it reaches the good event.
+// Failed probes do not count as progress. If each element of a large poison
+// event were one, the node would cancel each call before it reaches the good
+// event.
 func TestDeliver_FewProbesOfOneEvent(t *testing.T) {
 	failures := 0
 	p := newProxy(func(body string) int {
@@ -648,7 +649,7 @@ func TestDeliver_PoisonBeforeBacklog(t *testing.T) {
 }
 
 // A receiver whose database is down still accepts the messages that it ignores.
-// With Retry-After, they are no proof that the other messages are poison.
+// With Retry-After, they do not prove that the other messages are poison.
 func TestDeliver_PartialOutage(t *testing.T) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if strings.Contains(string(must.Get(io.ReadAll(r.Body))), "/order") {

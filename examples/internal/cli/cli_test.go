@@ -202,7 +202,7 @@ func TestRun_Commands(t *testing.T) {
 		{"login alice correct horse", "", ExitUsage, "usage: login NAME (log in;"},
 		{"delete_account correct horse", "", ExitUsage, "usage: delete_account [--erase] ("},
 		{"login --help", "", 0, "login NAME [flags]"},
-		{"", "login alice correct horse\nlist\n", 0, "last login"}, // the next line is no password
+		{"", "login alice correct horse\nlist\n", 0, "last login"}, // the next line is not a password
 		{"register bob", "", ExitUsage, "no password;"},
 		{"--password x login alice", "correct horse\n", ExitUsage, "unknown flag: --password"},
 		{"--json list", "", 0, `"user":"alice"`},

@@ -337,7 +337,7 @@ func TestRun_PasswordArgument(t *testing.T) {
 	assert.NotContains(t, u.screen(), "battery")
 	u.press("\x1b[A", "(bob) register alice▏")
 
-	// A message is no mistyped command.
+	// A message is not a mistyped command.
 	u.press("\x15query bob\rlogic is hard\r", "bob: logic is hard\n(bob to bob) ▏")
 	u.press("\x1b[A", "(bob to bob) logic is hard▏")
 }

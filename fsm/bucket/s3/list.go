@@ -95,8 +95,9 @@ func (l listing) walk(ctx context.Context, dir string) (more bool, err error) {
 }
 
 // startBefore returns a text that sorts just before the entry of dir that has
-// key, or "" for the beginning of dir. The text is no key and no directory,
-// because SeaweedFS omits keys if a listing starts at or below a directory.
+// key, or "" for the beginning of dir. The text is neither a key nor a
+// directory, because SeaweedFS omits keys if a listing starts at or below a
+// directory.
 func startBefore(dir, key string) string {
 	rest, ok := strings.CutPrefix(key, dir)
 	name, _, _ := strings.Cut(rest, "/")

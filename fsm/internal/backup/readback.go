@@ -345,7 +345,7 @@ func (r *reader) checkEntries(ctx context.Context, o LogObject, entries []*raft.
 }
 
 // checkFiles completes the check of the files that follows a read-back. No base
-// repairs a file, so a bad one is no error.
+// repairs a file, so a bad one is not an error.
 func (r *reader) checkFiles(ctx context.Context, sliceEnd time.Time) error {
 	r.sliceEnd = sliceEnd
 	rec := &r.record

@@ -111,8 +111,8 @@ func TestReadBack_Corruption(t *testing.T) {
 	}
 }
 
-// A key alone is no base. Whatever it claims, it neither replaces the real base
-// nor lets anything expire.
+// A key alone is not a base. Whatever it claims, it neither replaces the real
+// base nor lets anything expire.
 func TestReadBack_ForgedBase(t *testing.T) {
 	for _, size := range []int64{0, -1, 1, math.MaxInt64} {
 		withCluster(t, func(t *testing.T, c *fakeCluster) {

@@ -29,7 +29,7 @@ import (
 // calls near the end of Open: after an error there, another goroutine panics
 // (table_stats.go, with a closed file cache).
 //
-// A compaction that finds the disk full is no fault. pebbleFS cancels it, so
+// A compaction that finds the disk full is not a fault. pebbleFS cancels it, so
 // that Pebble deletes its tables, and repeats it later; see cancelable.
 //
 // pebbleFS also makes the name of a MANIFEST durable before Pebble creates the
@@ -210,8 +210,8 @@ func (fs pebbleFS) Rename(from, to string) error {
 	return fs.faults.runWrite("rename", from, func() error { return fs.FS.Rename(from, to) })
 }
 
-// Link returns its error to Pebble, which then copies the file. The error is no
-// fault, because the file system may have no hard links.
+// Link returns its error to Pebble, which then copies the file. The error is
+// not a fault, because the file system may have no hard links.
 func (fs pebbleFS) Link(from, to string) error {
 	if fs.faults.err() != nil {
 		return nil
@@ -267,7 +267,7 @@ func (f *pebbleFile) WriteAt(p []byte, off int64) (int, error) {
 	return len(p), nil
 }
 
-// Preallocate returns its error to Pebble. The error is no fault, because
+// Preallocate returns its error to Pebble. The error is not a fault, because
 // Pebble works without preallocation.
 func (f *pebbleFile) Preallocate(off, length int64) error {
 	if f.faults.err() != nil {

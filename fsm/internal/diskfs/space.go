@@ -15,7 +15,7 @@ const spacePause = 250 * time.Millisecond
 
 // cancelable is the category of a file that its writer can give up. A write to
 // such a file does not wait for free space, but fails with errCanceled, which
-// is no fault of the node.
+// is not the node's fault.
 //
 // The tables of a compaction are cancelable. They can fill the disk by
 // themselves, and a compaction that waited would never release that space.

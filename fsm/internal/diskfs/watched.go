@@ -61,7 +61,7 @@ func (w *Watched) mayAwaitDescriptor(waited time.Duration) bool {
 	return w.isRunning() || waited < descriptorTimeout
 }
 
-// runRead runs an operation whose failure is no fault of the node, such as a
+// runRead runs an operation whose failure is not the node's fault, such as a
 // read. Its error is returned, but not reported to onFailure.
 func (w *Watched) runRead(op, name string, f func() error) error {
 	defer w.End(w.Begin(op, name))
@@ -160,8 +160,8 @@ func (w *Watched) RemoveAll(dir string) error {
 	return awaitDescriptor(w.mayAwaitDescriptor, func() error { return w.FS.RemoveAll(dir) })
 }
 
-// Link creates a hard link. A failure is no fault, because the file system may
-// have no hard links. The caller then copies the file.
+// Link creates a hard link. A failure is not a fault, because the file system
+// may have no hard links. The caller then copies the file.
 func (w *Watched) Link(from, to string) error {
 	return w.runRead("link", to, func() error { return w.FS.Link(from, to) })
 }

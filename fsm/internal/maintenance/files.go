@@ -76,7 +76,7 @@ func (f *Files) Run(ctx context.Context) {
 		if r := f.cleanup.replica; f.bucket == nil || !r.Leading() || r.Err() != nil {
 			f.closeListing()
 		} else if err := f.runPass(ctx); err != nil && ctx.Err() == nil && !errors.Is(err, chaterr.ErrNoBucket) {
-			// A missing bucket is no fault, and that of another cluster is a
+			// A missing bucket is not a fault, and that of another cluster is a
 			// finding.
 			f.cleanup.log.Info("cannot delete files; trying again in a minute", zap.Error(fencing.Cause(err)))
 		}

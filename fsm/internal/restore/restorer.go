@@ -24,7 +24,7 @@ const (
 	// the backup. A greater loss needs the decision of an operator.
 	maxLoss = 5 * time.Minute
 	// A node that has waited beside a live owner for longer than maxOverlap is
-	// no part of a deployment, and may be a preview. So it gives the owner's
+	// not part of a deployment, and may be a preview. So it gives the owner's
 	// successor a headStart when the lease ends.
 	maxOverlap = 5 * time.Minute
 	headStart  = 2 * time.Minute

@@ -146,7 +146,7 @@ func TestSend_CorruptFile(t *testing.T) {
 	}
 }
 
-// A receiver cancels, and its snapshot is removed. That is no fault.
+// A receiver cancels, and its snapshot is removed. That is not a fault.
 func TestSend_ReaderCloses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fsm := newTestFSM(t)

@@ -33,8 +33,8 @@ type serverContext struct {
 // NewWatcher returns a Watcher whose contexts also end with parent.
 func NewWatcher(parent context.Context) *Watcher {
 	w := &Watcher{parent: parent, contexts: map[weak.Pointer[http.Server]]serverContext{}}
-	// The contexts are no children of parent, which would keep them after their
-	// servers are gone.
+	// The contexts are not children of parent, which would keep them after
+	// their servers are gone.
 	context.AfterFunc(parent, func() {
 		w.mu.Lock()
 		defer w.mu.Unlock()

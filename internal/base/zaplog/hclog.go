@@ -53,7 +53,7 @@ func raftLevel(level hclog.Level, args []any) zapcore.Level {
 }
 
 // isExpectedError reports whether the arguments of a line of raft describe an
-// error that is no fault of this node. Such an error is about another server,
+// error that is not this node's fault. Such an error is about another server,
 // about a log entry that the leader has removed and replaces by a snapshot,
 // about a snapshot that comes too early, or about the shutdown of raft.
 func isExpectedError(args []any) bool {

@@ -157,7 +157,7 @@ func TestImports(t *testing.T) {
 	for pkg := range forbiddenDependencies {
 		path := strings.TrimSuffix(module+"/"+pkg, "/")
 		if !strings.Contains(list, path+"|") {
-			t.Errorf("%q is listed in forbiddenDependencies, but is no package", pkg)
+			t.Errorf("%q is listed in forbiddenDependencies, but is not a package", pkg)
 		}
 	}
 }

@@ -11,7 +11,7 @@ import (
 // harmlessSkips has the files with a skip that hides no test from the
 // workflows, and the reason.
 var harmlessSkips = map[string]string{
-	"examples/embed/cluster_test.go":             "it is no test, but a program that the browser tests start",
+	"examples/embed/cluster_test.go":             "it is not a test, but a program that the browser tests start",
 	"fsm/internal/replica/rafttest/bugs_test.go": "make release-bugs runs it",
 	"internal/dev/browsertest/harness_test.go":   "TestMain has checked CHAT_BROWSER",
 	"internal/dev/heavy/heavy.go":                "make release-test has the tag",

@@ -31,7 +31,7 @@ func TestLinkPreview(t *testing.T) {
 		assert.NoError(t, err)
 		files = append(files, m.Text)
 	}
-	assert.Equal(t, nil, files, "previews are no files")
+	assert.Equal(t, nil, files, "previews are not files")
 
 	tab := ann.openRoom(room, pageOptions{phone: true})
 	tab.sees(`.link-preview[href="https://shop.example/returns"]`, "Within 30 days.")

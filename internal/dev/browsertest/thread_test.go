@@ -37,7 +37,7 @@ func TestRoom_Thread(t *testing.T) {
 	tab.sees(".announcer", "or soup") // the thread is read later than its root
 	tab.misses(".pane.room .row", "pizza")
 
-	// The keys of an input method are no commands.
+	// The keys of an input method are not commands.
 	tab.focus(".pane.thread textarea", "")
 	tab.run(`for (const key of [{ keyCode: 229 }, { isComposing: true }])
 	  $focused().dispatchEvent(new KeyboardEvent("keydown", { key: "Escape", bubbles: true, ...key }))`)

@@ -15,8 +15,8 @@ import (
 // internal/dev.
 const Root = "../../.."
 
-// Git runs git in the repository, and returns its output. In a copy that is no
-// clone, such as an unpacked archive, it skips the test.
+// Git runs git in the repository, and returns its output. In a copy that is not
+// a clone, such as an unpacked archive, it skips the test.
 func Git(t testing.TB, args ...string) string {
 	t.Helper()
 	_, err := os.Stat(filepath.Join(Root, ".git"))

@@ -26,7 +26,7 @@ import (
 const (
 	deployDir = "../../../examples/standalone/deploy"
 	howto     = "../../docs/howto/" // from deployDir
-	// waitTimeout limits each wait. It is no assertion on speed.
+	// waitTimeout limits each wait. It does not assert anything about speed.
 	waitTimeout = time.Minute
 )
 

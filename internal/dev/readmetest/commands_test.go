@@ -297,7 +297,7 @@ func (s *shell) chat(servers, text string) {
 		_, command, _ := strings.Cut(line, ") ")
 		typed.WriteString(command)
 		if name, _, _ := strings.Cut(command, " "); name == "register" || name == "login" {
-			typed.WriteString(password + "\n") // once, as it is no terminal
+			typed.WriteString(password + "\n") // once, as it is not a terminal
 		}
 	}
 

@@ -34,7 +34,8 @@ const (
 	Region = "us-east-1"
 )
 
-// startTimeout limits the start of a server. It is no assertion on speed.
+// startTimeout limits the start of a server. It does not assert anything about
+// speed.
 const startTimeout = 2 * time.Minute
 
 // portsEach is the number of ports that a server may need.

@@ -275,7 +275,7 @@ func (s *simulation) deleteNodes(nodes []*chattest.Node) {
 	}
 }
 
-// checkHandover expects that nodes which have stopped are no voters.
+// checkHandover expects that nodes which have stopped are not voters.
 func (s *simulation) checkHandover(leader cluster.Status, stopped []*chattest.Node) {
 	for _, v := range leader.Servers {
 		if v.Role == cluster.Voter && slices.Contains(nodeIDs(stopped), v.ID) {

@@ -29,7 +29,7 @@ func (s *simulation) wrongServers(leader cluster.Status) string {
 
 	for _, v := range leader.Servers {
 		if v.Role == cluster.Voter && !slices.Contains(nodeIDs(s.members), v.ID) {
-			return v.ID + " is no member, and votes"
+			return v.ID + " is not a member, and votes"
 		}
 	}
 

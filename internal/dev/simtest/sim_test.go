@@ -336,7 +336,7 @@ func (s *simulation) missing() string {
 		id := m.Options.NodeID
 		at := slices.IndexFunc(status.Servers, func(v cluster.Server) bool { return v.ID == id })
 		if at < 0 {
-			return id + " is no server"
+			return id + " is not a server"
 		}
 		server := status.Servers[at]
 

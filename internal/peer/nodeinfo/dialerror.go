@@ -27,8 +27,8 @@ const (
 	// node is down. If the node runs, the setup is wrong.
 	Dropped
 
-	// Rejected means that a retry cannot help: the server is no node, or its TLS
-	// settings, its middleware or its node do not accept the caller.
+	// Rejected means that a retry cannot help: the server is not a node, or its
+	// TLS settings, its middleware or its node do not accept the caller.
 	Rejected
 
 	// Loop means that the address leads to the caller itself.

@@ -44,7 +44,7 @@ const closeTimeout = 5 * time.Second
 // Both sides send an empty frame every keepaliveInterval, and abort the stream
 // if they receive nothing for KeepaliveTimeout. TCP can take hours to detect
 // that the other machine has gone. During that time raft would wait in the
-// middle of a snapshot, and PeerService for responses. HTTP/2 pings are no
+// middle of a snapshot, and PeerService for responses. HTTP/2 pings are not an
 // alternative: a server with default options closes connections that ping
 // often.
 const (

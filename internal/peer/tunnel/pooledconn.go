@@ -161,8 +161,8 @@ func (e *Endpoint) Disconnect(p Purpose, addr string) {
 // removeBrokenConns removes connections that have failed, so that the next call
 // dials immediately. It is called when another node opens a tunnel, because
 // that node may have been unreachable until now. gRPC's ResetConnectBackoff is
-// no alternative: it has a data race on a map (clientconn.go), which ends the
-// process.
+// not an alternative: it has a data race on a map (clientconn.go), which ends
+// the process.
 func (e *Endpoint) removeBrokenConns() {
 	e.mu.Lock()
 	defer e.mu.Unlock()

@@ -201,8 +201,8 @@ func (c resettingConn) Write(p []byte) (int, error) {
 	return c.Conn.Write(p)
 }
 
-// New tunnels are no progress. A connection fails if none of them delivers its
-// data.
+// New tunnels do not count as progress. A connection fails if none of them
+// delivers its data.
 func TestResumableConn_NoProgress(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		dials := 0

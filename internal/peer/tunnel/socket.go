@@ -21,7 +21,7 @@ const (
 	socketProtocol = "raftchat.peer.v1"
 
 	// tokenHeader has the MACs of tokenText in a request for a socket. The text
-	// is no valid hello, so a token cannot begin a tunnel.
+	// is not a valid hello, so a token cannot begin a tunnel.
 	tokenHeader = "Chat-Tunnel-Token"
 	tokenText   = "websocket"
 

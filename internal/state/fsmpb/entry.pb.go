@@ -7175,9 +7175,9 @@ type ImportMessages_User struct {
 	Skeleton    string                 `protobuf:"bytes,2,opt,name=skeleton,proto3" json:"skeleton,omitempty"`
 	DisplayName string                 `protobuf:"bytes,3,opt,name=display_name,json=displayName,proto3" json:"display_name,omitempty"`
 	// Rejects the command with NAME_TAKEN if the account has a password or is
-	// no person, unless an earlier import has made this account a member. Also
-	// does so if this command or an earlier import has used the account with
-	// another key.
+	// not a person, unless an earlier import has made this account a member.
+	// Also does so if this command or an earlier import has used the account
+	// with another key.
 	Unconfirmed bool `protobuf:"varint,4,opt,name=unconfirmed,proto3" json:"unconfirmed,omitempty"`
 	// Hash of the ID that the user has in the source, or 0.
 	Key           uint64 `protobuf:"fixed64,5,opt,name=key,proto3" json:"key,omitempty"`

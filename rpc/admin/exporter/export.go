@@ -4,8 +4,9 @@
 //	summary, err := exporter.Export(ctx, node.Admin(), "chat.jsonl", exporter.Options{})
 //
 // Use it to load the messages into a database, or to move a tenant to another
-// cluster; see examples/docs/howto/export.md. An export is no backup. It has no
-// passwords, and it is no snapshot: what users change meanwhile may be missing.
+// cluster; see examples/docs/howto/export.md. An export is not a backup. It has
+// no passwords, and it is not a snapshot: what users change meanwhile may be
+// missing.
 package exporter
 
 import (

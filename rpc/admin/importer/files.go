@@ -60,7 +60,7 @@ func openFileDir(name string) (*os.Root, error) {
 	case err != nil:
 		return nil, err
 	case !info.IsDir(): // an archive from somebody else could bring a link to any directory
-		return nil, fmt.Errorf("%s is no directory, or is a symbolic link; put the directory itself there", dir)
+		return nil, fmt.Errorf("%s is not a directory, or is a symbolic link; put the directory itself there", dir)
 	default:
 		return os.OpenRoot(dir)
 	}
@@ -91,7 +91,7 @@ func (im *importer) checkFile(f localFile) (note string) {
 	case errors.Is(err, fs.ErrNotExist):
 		return fmt.Sprintf("a file is missing in %s; copy the directory again", im.dirName)
 	case err != nil, !info.Mode().IsRegular():
-		return fmt.Sprintf("a file is no regular file inside %s; correct its name", im.dirName)
+		return fmt.Sprintf("a file is not a regular file inside %s; correct its name", im.dirName)
 	case info.Size() > maxBytes:
 		return fmt.Sprintf("a file has more than the cluster's limit of %d bytes; raise max_file_bytes in its settings", maxBytes)
 	}
@@ -103,7 +103,7 @@ func (im *importer) checkFile(f localFile) (note string) {
 	case f.sha256 != "" && !strings.EqualFold(f.sha256, hash):
 		return "a file does not have the sha256 of its line; copy the file again"
 	case f.isPreview && !isSmallImage(image, info.Size()):
-		return fmt.Sprintf("an avatar or a thumbnail is no PNG, JPEG, GIF or WebP of at most 5 MiB and %[1]d by %[1]d pixels; "+
+		return fmt.Sprintf("an avatar or a thumbnail is not a PNG, JPEG, GIF or WebP image of at most 5 MiB and %[1]d by %[1]d pixels; "+
 			"convert the file, or make it smaller", maxPreviewSide)
 	}
 	return ""

@@ -39,7 +39,7 @@ func readExportTime(f io.ReaderAt, size int64) (*timestamppb.Timestamp, error) {
 	}
 
 	parseMark := func(text []byte) (l migration.Line) {
-		_ = json.Unmarshal(bytes.TrimPrefix(text, byteOrderMark), &l) // any other text is no mark
+		_ = json.Unmarshal(bytes.TrimPrefix(text, byteOrderMark), &l) // any other text is not a mark
 		return l
 	}
 	firstLine, _, _ := bytes.Cut(head, []byte("\n"))
@@ -394,7 +394,7 @@ func parseProto[M any, P interface {
 
 	m := P(new(M))
 	if err := protojson.Unmarshal(text, m); err != nil {
-		p.fail("%s is no %s; write it as for the HTTP API", field, proto.MessageName(m))
+		p.fail("%s is not a valid %s; write it as for the HTTP API", field, proto.MessageName(m))
 	}
 	return m
 }

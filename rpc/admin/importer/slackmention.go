@@ -14,7 +14,7 @@ import (
 
 // mentionLabel is what follows the @ in a mention of a user. A page highlights
 // a mention only if it has the display name of the account, or a name that is
-// no ID.
+// not an ID.
 type mentionLabel struct {
 	usual string
 	// distinct is for a message that mentions another user with the same label.

@@ -119,7 +119,7 @@ func (t *term) readMessage(v *state.View, room, seq uint64) (found *state.Messag
 	return found
 }
 
-// readQuestion returns nil if a message is no question, is answered, or must
+// readQuestion returns nil if a message is not a question, is answered, or must
 // get no response. The view keeps its errors.
 func (t *term) readQuestion(v *state.View, m *state.Message) *question {
 	if self, _, _ := v.Account(t.account.ID); self.Disabled || !t.isQuestion(v, m) {

@@ -77,7 +77,7 @@ type work struct {
 	next, last uint64         // range of messages; empty if next is 0 or above last
 
 	// invitedUpTo is the last message between an invitation and its acceptance,
-	// or 0. Other messages from before the bot has joined are no questions.
+	// or 0. Other messages from before the bot has joined are not questions.
 	invitedUpTo uint64
 }
 

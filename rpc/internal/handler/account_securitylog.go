@@ -31,7 +31,7 @@ var (
 	registrationsLimited = securityEvent{"rejected too many registrations", 10}
 	plaintextRejected    = securityEvent{"rejected a password without TLS", 10}
 	unknownToken         = securityEvent{"rejected a token without a session", 10}
-	noOperator           = securityEvent{"rejected a call of a user who is no operator", 10}
+	noOperator           = securityEvent{"rejected a call of a user who is not an operator", 10}
 	noHostKey            = securityEvent{"rejected a call without a host key", 10}
 	oldOperatorLogin     = securityEvent{"rejected a change by an operator without a recent login", 10}
 )
@@ -49,8 +49,8 @@ const (
 // interval, only the first event of a kind from each source gets a line, up to
 // the limit of the kind. One summary for each kind counts the other events.
 //
-// The lines have the level Info, because a wrong password is no fault of the
-// cluster.
+// The lines have the level Info, because a wrong password is not the cluster's
+// fault.
 type securityLog struct {
 	log *zap.Logger
 

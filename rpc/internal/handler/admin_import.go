@@ -47,7 +47,7 @@ var outcomeNotes = map[state.ImportOutcome]struct {
 }{
 	state.ImportWithoutReply: {noteCleaned, "reply_to names no earlier message of the same room or thread, " +
 		"so the message quotes nothing; import both into a new room to keep the quote"},
-	state.ImportWithoutThread: {noteCleaned, "the root of the thread is no earlier message of the room, " +
+	state.ImportWithoutThread: {noteCleaned, "the root of the thread is not an earlier message in the room, " +
 		"so the reply is in the room itself; import both into a new room to keep the thread"},
 	state.ImportWithoutPin: {noteCleaned, "the room or thread has too many pins, so the message is not pinned"},
 	state.ImportOutOfOrder: {noteRejected, "the time is before that of the last message in the room or thread; " +

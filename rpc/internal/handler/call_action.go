@@ -124,7 +124,7 @@ const maxAccountHookCalls, maxWaitingHookCalls = 8, 4096
 // includes the wait.
 func (s *Service) callHook(ctx context.Context, hook string, f func(context.Context) error) (err error) {
 	ctx, span := tracing.StartStep(ctx, hook)
-	defer span.End(nil) // a rejection is no failure of the hook
+	defer span.End(nil) // a rejection is not a failure of the hook
 
 	account := callerFromContext(ctx).Account
 	if byApplication(ctx) || account == 0 {

@@ -75,8 +75,9 @@ func (s *Service) isFullUserCall(ctx context.Context, method string) (isFullUser
 			return err
 		}
 
-		// An idle client asks every ten seconds, which is no use of its session.
-		// A renewal could also bring the time of a wrong clock into the log.
+		// An idle client asks every ten seconds, which does not count as using
+		// its session. A renewal could also bring the time of a wrong clock
+		// into the log.
 		var session state.Actor
 		err = s.withView(func(v *state.View) (err error) {
 			session, _, err = v.Session(hash)

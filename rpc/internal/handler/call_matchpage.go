@@ -86,7 +86,7 @@ func (p *matchPage[T, P]) fill(ctx context.Context, after P, roundDown func(low,
 		next, err = p.readRound(ctx, after, limit)
 
 		// The Authorizer may need minutes to reject all matches, and the client
-		// would give up. The match at next may be hidden, so it is no token.
+		// would give up. The match at next may be hidden, so it is not a token.
 		if next != end && !p.isFull() && p.work >= maxSearchTime {
 			return max(roundDown(after, next), p.last), err
 		}

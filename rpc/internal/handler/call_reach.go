@@ -191,7 +191,7 @@ func (s *Service) checkReach(ctx context.Context, req any) error {
 }
 
 // checkInState runs a check of a request. It returns the check's error only if
-// the newest state confirms it, and if the request is no retry.
+// the newest state confirms it, and if the request is not a retry.
 func (s *Service) checkInState(ctx context.Context, req any, check func(*state.View) error) error {
 	if s.withView(check) == nil {
 		return nil

@@ -408,7 +408,7 @@ func (s *Service) callLookupUser(ctx context.Context, id string) (user Identity,
 // ensureTargetAccount creates the account of the host user whom a change names,
 // so that others can send messages to a user who has never made a call.
 //
-// An unknown user is no error here. The state rejects such a change itself,
+// An unknown user is not an error here. The state rejects such a change itself,
 // unless the change is a retry, which must get its first result.
 func (s *Service) ensureTargetAccount(ctx context.Context, req any) error {
 	if _, isChange := req.(interface{ GetOperationId() string }); !isChange || s.options.LookupUser == nil {

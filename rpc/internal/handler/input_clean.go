@@ -16,8 +16,8 @@ import (
 //
 // Readers take a link preview for the word of the application, so cleanCall
 // drops the previews of all other callers. BeforeCommit runs later, and can add
-// previews. It is no error to send a preview, because an edit may repeat the
-// attachments of its message.
+// previews. It is not an error to send a preview, because an edit may repeat
+// the attachments of its message.
 func cleanCall(ctx context.Context, req any) {
 	cleanRequest(req) // which can turn another media type into that of a preview
 

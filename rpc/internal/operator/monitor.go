@@ -14,8 +14,8 @@ import (
 )
 
 const (
-	// maxLeaderChanges is the number of elections in one hour that are no
-	// problem. A rolling restart causes some.
+	// maxLeaderChanges is the number of elections in one hour that are still
+	// normal. A rolling restart causes some.
 	maxLeaderChanges = 10
 	// certificateNotice is the time before the end of a certificate at which it
 	// becomes a problem.

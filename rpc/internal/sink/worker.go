@@ -43,8 +43,8 @@ const (
 	leaderInterval = 500 * time.Millisecond
 )
 
-// ErrReadAgain is no failure. A sink that remembers its progress returns it from a
-// long call, to get the same events again with their current content.
+// ErrReadAgain is not a failure. A sink that remembers its progress returns it
+// from a long call, to get the same events again with their current content.
 var ErrReadAgain = errors.New("the sink continues after the events are read again")
 
 // worker delivers the events of one sink.

@@ -145,7 +145,7 @@ func foldChar(r rune) (folded string) {
 	if base, ok := baseLetters[unicode.ToLower(r)]; ok {
 		return base
 	}
-	if unicode.IsSymbol(r) && !unicode.Is(unicode.Dash, r) { // the stroke of ≠ is no accent
+	if unicode.IsSymbol(r) && !unicode.Is(unicode.Dash, r) { // the stroke of ≠ is not an accent
 		return string(r)
 	}
 

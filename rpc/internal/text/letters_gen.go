@@ -73,7 +73,7 @@ func main() {
 
 // mayBeBase is false for a letter that users know as another letter with
 // an accent. In Cyrillic, only the collation can tell: ё is a form of е, but й
-// is no form of и.
+// is not a form of и.
 func mayBeBase(r rune) bool {
 	return norm.NFD.IsNormalString(string(r)) || unicode.Is(unicode.Cyrillic, r)
 }

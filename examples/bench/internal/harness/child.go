@@ -15,7 +15,7 @@ var children struct {
 }
 
 // StartChild starts a program that belongs to the node in this process, for a
-// system that is no Go library. When the node stops, the program gets the
+// system that is not a Go library. When the node stops, the program gets the
 // signal. [Cluster.Kill] does not reach it. See also [Driver.HasChildren].
 func StartChild(cmd *exec.Cmd, stop os.Signal) error {
 	children.Lock()

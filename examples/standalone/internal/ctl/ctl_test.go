@@ -148,7 +148,7 @@ func TestStatus_Zones(t *testing.T) {
 		assert.Contains(t, out.String(), want)
 		assert.Contains(t, out.String(), "n1    -        a     leader")
 		assert.Contains(t, out.String(), "standby, stopped")
-		assert.NotContains(t, out.String(), "is lost", "a stopped standby is no emergency")
+		assert.NotContains(t, out.String(), "is lost", "a stopped standby is not an emergency")
 	}
 }
 

@@ -136,7 +136,7 @@ func (n *node) checkVote(s raft.StableStore) {
 	isForOther := term > 0 && string(address) != string(server(n.id).Address)
 	n.locked(func() {
 		if isForOther && !n.candidates[candidacy{term, string(address)}] {
-			n.violate("Whole Vote", "%d has a vote for %q, which was no candidate in term %d", n.id, address, term)
+			n.violate("Whole Vote", "%d has a vote for %q, which was not a candidate in term %d", n.id, address, term)
 		}
 	})
 }

@@ -71,7 +71,8 @@ func (r *recordingTransport) AppendEntries(_ raft.ServerID, _ raft.ServerAddress
 }
 
 // A follower that still writes the committed entry is notified once, and its
-// rejection changes nothing. The same index of another term is no such entry.
+// rejection changes nothing. The same index of another term is a different
+// entry.
 func TestCommitNotification_Early(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		leader, b := newLeader(t)

@@ -17,11 +17,11 @@ import (
 //     leader only when its own random timer expires. An election would take as
 //     long as the slowest timer of a quorum. The inbox knows when the leader
 //     was last heard.
-//   - Raft rejects a candidate that is no voter in this node's configuration.
-//     But the configuration of a node that was down can be older than that of
-//     the candidate, and the cluster could stay without a leader (raft thesis,
-//     section 4.1). Pre-votes still keep removed servers from deposing a
-//     leader.
+//   - Raft rejects a candidate that is not a voter in this node's
+//     configuration. But the configuration of a node that was down can be older
+//     than that of the candidate, and the cluster could stay without a leader
+//     (raft thesis, section 4.1). Pre-votes still keep removed servers from
+//     deposing a leader.
 
 // preVote responds to a request for a pre-vote. The caller holds the slot.
 func (i *inbox) preVote(req *raft.RequestPreVoteRequest) (any, error) {

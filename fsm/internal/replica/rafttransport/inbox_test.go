@@ -275,7 +275,7 @@ func TestInbox_LostLeader(t *testing.T) {
 					time.Sleep(tt.disconnected)
 				}
 				if tt.timedOut {
-					asked.inbox.campaigner.yield(time.Minute) // it is no rival
+					asked.inbox.campaigner.yield(time.Minute) // it is not a rival
 					watch := asked.inbox.watch
 					watch.mu.Lock()
 					watch.heardAt = time.Now().Add(-testHeartbeatTimeout)

@@ -23,7 +23,7 @@ func Name(name string) string {
 
 	const dotAbove = '\u0307'
 	var small []rune
-	var base rune // the last character that is no mark
+	var base rune // the last character that is not a mark
 	for _, r := range norm.NFKD.String(name) {
 		if unicode.Is(unicode.Mn, r) {
 			isDotOfI := base == 'i' && r == dotAbove

@@ -32,7 +32,7 @@ export function collapseRuns(messages: readonly MirroredMessage[]): MirroredMess
   return kept;
 }
 
-/** A deleted root of a thread is no part of a run, because it shows its replies. */
+/** A deleted root of a thread is not part of a run, because it shows its replies. */
 const isBlank = (m: Message) => !!m.deleteTime && !m.threadReplies;
 
 /** isInRun reports whether a sequence number lies within a collapsed run. */

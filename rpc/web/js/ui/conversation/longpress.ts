@@ -55,7 +55,7 @@ function followPress(down: PointerEvent, target: Element, open: () => void) {
   addEventListener("touchend", swallow, options);
   addEventListener("click", swallow, options);
 
-  // The next input is no part of this press. That includes a second finger.
+  // The next input is not part of this press. That includes a second finger.
   const end = () => {
     stop();
     press.abort();

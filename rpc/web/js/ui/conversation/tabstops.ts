@@ -1,7 +1,7 @@
 /** A slot stands for all stops of a card, which belongs to the application. */
 const stops = "a[href], button, input, select, textarea, summary, audio, video, slot, [tabindex]";
 
-/** The elements that are no stops at present, with their own tabindex. */
+/** The elements that are not currently tab stops, with their own tabindex. */
 const skipped = new WeakMap<Element, string | null>();
 
 /**

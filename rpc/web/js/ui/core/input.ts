@@ -42,7 +42,7 @@ export function passToField(e: KeyboardEvent, field: HTMLElement | null) {
   if (isOfApplication || from.closest(usesKeys)) return;
 
   field.focus({ preventScroll: true });
-  e.stopPropagation(); // the key is no shortcut of the page
+  e.stopPropagation(); // the key is not one of the page's shortcuts
 }
 
 const usesKeys = "input, textarea, select, audio, video, dialog, [popover], .recorder";

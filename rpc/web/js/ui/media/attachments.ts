@@ -424,7 +424,7 @@ function fit({ width, height }: Attachment): [number, number] {
  * renderLink shows a file that is stored elsewhere. It loads nothing, because
  * that server would learn who reads the message. The sender chooses the name,
  * so the row also says where the link leads. An address that could run a script
- * is no link.
+ * is not a link.
  */
 function renderLink(a: Attachment) {
   const url = URL.canParse(a.uri, location.href) && new URL(a.uri, location.href);

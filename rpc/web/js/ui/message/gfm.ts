@@ -19,9 +19,9 @@ const maxCells = 1000;
 const maxSearched = 2_000_000;
 
 // TeX stands between the signs that models use, and has no empty line. Escaped
-// brackets, as in \[1\], are no formula. Dollars also stand for prices: two of
-// them span lines only from the start of a line, and single ones follow Pandoc,
-// so that "from $5 to $10" is no formula either.
+// brackets, as in \[1\], are not a formula. Dollars also stand for prices: two
+// of them span lines only from the start of a line, and single ones follow
+// Pandoc, so that "from $5 to $10" is not a formula either.
 const inLine = String.raw`(?:\\.|[^$\\\n])`;
 const inBlock = String.raw`(?:(?!\n[ \t>]*\n)[^])`;
 const formula = new RegExp(

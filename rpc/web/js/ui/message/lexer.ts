@@ -66,7 +66,8 @@ class ChatTokenizer extends Tokenizer {
   }
 
   // In Markdown, the line after a quote, a list or a table continues it. In a
-  // chat, that line is the answer. Texts such as ">5" and "2024." are no blocks.
+  // chat, that line is the answer. Texts such as ">5" and "2024." are not
+  // blocks.
   blockquote(src: string) {
     const lines = /^ {0,3}>+(?: +\S|\p{L}).*(?:\n {0,3}>.*)*/u.exec(src)?.[0];
     return lines ? this.#nest(lines.length, () => super.blockquote(lines)) : undefined;

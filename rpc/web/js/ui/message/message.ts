@@ -297,9 +297,10 @@ export const messageStyles = css`
 `;
 
 /**
- * renderRow shows a row of a list with the key of its room. A row is no element
- * of its own, and is drawn again only if one of its inputs has changed. Only an
- * active row, which has the pointer or the focus, has buttons for actions.
+ * renderRow shows a row of a list with the key of its room. A row is not a
+ * separate element, and is drawn again only if one of its inputs has changed.
+ * Only an active row, which has the pointer or the focus, has buttons for
+ * actions.
  */
 export function renderRow(row: Row, list: Node & { key: string }, isActive: boolean, hasMouse: boolean) {
   const { mirror } = session;

@@ -412,7 +412,7 @@ export const RoleSchema: GenEnum<Role> = /*@__PURE__*/
 export const ClusterService: GenService<{
   /**
    * GetStatus returns the state of the responding node. If a user calls over
-   * gRPC and is no guest, it also returns the servers of the cluster. A node
+   * gRPC and is not a guest, it also returns the servers of the cluster. A node
    * responds even if it has no leader, is draining or has failed, and never
    * waits for a newer state.
    *

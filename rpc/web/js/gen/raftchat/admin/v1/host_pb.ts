@@ -1745,8 +1745,9 @@ export const HostService: GenService<{
    * takes. AdminService.ListRooms finds their IDs, ExportUsers describes the
    * users whom the records name, and ReadFile returns their files.
    *
-   * An export has nothing that is deleted, erased or expired. It is no snapshot:
-   * each page has the state at its own time. A page token is valid on all nodes.
+   * An export has nothing that is deleted, erased or expired. It is not a
+   * snapshot: each page has the state at its own time. A page token is valid on
+   * all nodes.
    *
    * @generated from rpc raftchat.admin.v1.HostService.ExportRooms
    */
