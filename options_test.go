@@ -60,7 +60,7 @@ func TestOptions_Faults(t *testing.T) {
 		"a bot without a function":   {func(o *Options) { o.Bots = map[string]Bot{"a": {}} }, `"a" has no Answer`},
 		"no directory":               {func(o *Options) { o.DataDir = "" }, "DataDir is empty"},
 		"no address":                 {func(o *Options) { o.Advertise = "" }, `Advertise "": want host:port`},
-		"a URL with a query":         {func(o *Options) { o.Advertise = "http://n1/chat/?a" }, "Advertise: a URL has a user, a query"},
+		"a URL with a query":         {func(o *Options) { o.Advertise = "http://n1/chat/?a" }, "Advertise: a URL contains a user, a query"},
 		"http with certificates": {func(o *Options) {
 			o.Advertise = "http://n1/"
 			o.ClusterSecret = nil
@@ -79,13 +79,13 @@ func TestOptions_Faults(t *testing.T) {
 		"to join nobody": {func(o *Options) {
 			o.BootstrapExpect = 0
 			o.Seeds = nil
-		}, "BootstrapExpect is 0, so the node joins a cluster, but Seeds has no address of another node"},
+		}, "BootstrapExpect is 0, so the node joins a cluster, but Seeds does not contain another node's address"},
 		"to join itself": {func(o *Options) {
 			o.BootstrapExpect = 0
 			o.Seeds = o.Seeds[:1]
 		}, "BootstrapExpect is 0"},
 		"to join":            {func(o *Options) { o.BootstrapExpect = 0 }, ""},
-		"alone, with others": {func(o *Options) { o.BootstrapExpect = 1 }, "BootstrapExpect is 1, so the node forms a cluster of its own, but Seeds has addresses of other nodes: app-2.internal:8443"},
+		"alone, with others": {func(o *Options) { o.BootstrapExpect = 1 }, "BootstrapExpect is 1, so the node forms a cluster of its own, but Seeds contains addresses of other nodes: app-2.internal:8443"},
 		"alone": {func(o *Options) {
 			o.BootstrapExpect = 1
 			o.Seeds = nil
@@ -94,12 +94,12 @@ func TestOptions_Faults(t *testing.T) {
 			o.BootstrapExpect = 1
 			o.Seeds = o.Seeds[:1]
 		}, ""},
-		"together with nobody": {func(o *Options) { o.Seeds = nil }, "BootstrapExpect is 2, but Seeds has no address of another node"},
-		"a long cluster name":  {func(o *Options) { o.ClusterName = strings.Repeat("x", 65) }, "ClusterName has 65 bytes"},
-		"a short secret":       {func(o *Options) { o.ClusterSecret = o.ClusterSecret[1:] }, "ClusterSecret has 31 bytes: want at least 32"},
-		"a short backup key":   {func(o *Options) { o.BackupKey = []byte("s") }, "BackupKey has 1 bytes"},
+		"together with nobody": {func(o *Options) { o.Seeds = nil }, "BootstrapExpect is 2, but Seeds does not contain another node's address"},
+		"a long cluster name":  {func(o *Options) { o.ClusterName = strings.Repeat("x", 65) }, "ClusterName is 65 bytes long"},
+		"a short secret":       {func(o *Options) { o.ClusterSecret = o.ClusterSecret[1:] }, "ClusterSecret is 31 bytes long: want at least 32"},
+		"a short backup key":   {func(o *Options) { o.BackupKey = []byte("s") }, "BackupKey is 1 bytes long"},
 		"the secret as key":    {func(o *Options) { o.BackupKey = o.ClusterSecret }, "BackupKey is the ClusterSecret"},
-		"a short old secret":   {func(o *Options) { o.OldClusterSecret = []byte("s") }, "OldClusterSecret has 1 bytes: want the former ClusterSecret, or none"},
+		"a short old secret":   {func(o *Options) { o.OldClusterSecret = []byte("s") }, "OldClusterSecret is 1 bytes long: want the former ClusterSecret, or none"},
 		"only an old secret": {func(o *Options) {
 			o.OldClusterSecret = o.ClusterSecret
 			o.ClusterSecret = nil

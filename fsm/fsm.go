@@ -271,7 +271,7 @@ func newClaim(o Options, b *fencing.Bucket) func(context.Context, []string) erro
 	return func(ctx context.Context, serverIDs []string) error {
 		switch {
 		case o.Restore && o.BackupWindow == 0:
-			return errors.New("it has the option Restore, but would write no backup, so the next deployment would " +
+			return errors.New("it has the Restore option, but would not write a backup, so the next deployment would " +
 				"lose everything; set Options.BackupWindow, or --backup-window for standalone")
 		case o.PrivateBucket:
 			return nil

@@ -80,7 +80,7 @@ func (m *Machine) retryLastUpload(ctx context.Context) error {
 // explainLoss adds the next step to an error that says what the backup lacks.
 func (m *Machine) explainLoss(lack error) error {
 	if replaced := m.Bucket.Replaced(); replaced != nil {
-		return fmt.Errorf("chat: close: %s may have the only copy of acknowledged changes: %w", m.Dir.Path(), replaced)
+		return fmt.Errorf("chat: close: %s may contain the only copy of acknowledged changes: %w", m.Dir.Path(), replaced)
 	}
 	return fmt.Errorf("chat: close: %w; a restore loses these changes, so start the node again with %s "+
 		"if that directory still exists", lack, m.Dir.Path())

@@ -113,7 +113,7 @@ func (m *Membership) AwaitHandover(ctx context.Context) error {
 }
 
 // errSuccessorsGone wraps ErrNoLeader, because another attempt would not help.
-var errSuccessorsGone = fmt.Errorf("%w: the servers that were to take it have gone", chaterr.ErrNoLeader)
+var errSuccessorsGone = fmt.Errorf("%w: the servers that were supposed to take it are gone", chaterr.ErrNoLeader)
 
 // awaitPermission polls the leader. refusedFor is the time until the last refusal.
 func (m *Membership) awaitPermission(ctx context.Context) (refusedFor time.Duration, err error) {

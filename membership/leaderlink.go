@@ -74,14 +74,14 @@ func (m *Membership) Stall() (finding cluster.Finding, stalled bool) {
 
 func newUnreachableFinding(id, leader string) cluster.Finding {
 	return finding.Warning(cluster.LeaderUnreachable, id,
-		fmt.Sprintf("%s hears the leader %s, but cannot call it, and sends its clients away", id, leader),
+		fmt.Sprintf("%s hears the leader %s, but cannot call it, and is turning its clients away", id, leader),
 		fmt.Sprintf("check that connections from %s reach %s: "+
 			"its firewall, address and certificate, and the MTU of the path", id, leader))
 }
 
 func newLagFinding(id string, lag uint64) cluster.Finding {
 	return finding.Warning(cluster.ServerLags, id,
-		fmt.Sprintf("%s is %d log entries behind the leader, and sends its clients away", id, lag),
-		fmt.Sprintf("if the number does not fall, check the CPU, the disk and the network of %s; "+
+		fmt.Sprintf("%s is %d log entries behind the leader, and is turning its clients away", id, lag),
+		fmt.Sprintf("if the number does not decrease, check the CPU, the disk and the network of %s; "+
 			"a wrong MTU lets only small packets pass", id))
 }

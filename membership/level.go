@@ -25,7 +25,7 @@ func (m *Membership) RaiseLevel(ctx context.Context, level uint32, by nodeinfo.O
 		return err
 	}
 	if current := m.options.Raft.Level(); level < current {
-		return fmt.Errorf("%w: the cluster is at feature level %d, and its level never falls; "+
+		return fmt.Errorf("%w: the cluster is at feature level %d, and its level never decreases; "+
 			"to return to an older version, restore an earlier backup", chaterr.ErrInvalid, current)
 	}
 	return m.raiseLevel(ctx, level, zap.String("operator", by.Name), zap.String("address", by.Address))
@@ -69,7 +69,7 @@ func (m *Membership) raiseLevel(ctx context.Context, level uint32, cause ...zap.
 		return nil
 	}
 	if _, newest, err := m.options.Raft.Servers(); err != nil || newest != version {
-		return fmt.Errorf("%w: the servers of the cluster have changed meanwhile", chaterr.ErrNoLeader)
+		return fmt.Errorf("%w: the cluster's servers have changed in the meantime", chaterr.ErrNoLeader)
 	}
 
 	// A caller that gives up must not release the lock before the level has

@@ -201,10 +201,10 @@ func (c seedCheck) checkSilence() error {
 		switch {
 		case s.isPartial:
 			return fmt.Errorf("the seed %s has more than %d IP addresses, and the others may lead to a cluster; "+
-				"to form a new cluster, use a name that has only its nodes", s.name, maxSeedAddresses)
+				"to form a new cluster, use a name that resolves only to its nodes", s.name, maxSeedAddresses)
 		case len(s.addresses) > 1 && len(addresses) >= len(c.candidates):
 			// The silent addresses are enough for a cluster that is restarting.
-			return fmt.Errorf("waiting for the seed %s and %d more of its addresses, which may have the data of "+
+			return fmt.Errorf("waiting for the seed %s and %d more of its addresses, which may hold the data of "+
 				"a cluster; to form a new cluster without them, remove their DNS records", addresses[0], len(addresses)-1)
 		}
 	}
@@ -216,7 +216,7 @@ func (c seedCheck) checkSilence() error {
 	hasEnoughSeeds := len(c.responses)+len(silent)+1 >= len(c.candidates)
 	mustWait := len(silent) > 0 && (hasEnoughSeeds || len(c.responses) == 0)
 	if n, ok := findFirst(c.candidates, c.isNoSeed); ok && mustWait {
-		return fmt.Errorf("waiting for the seed %s, which may have the data of a cluster; "+
+		return fmt.Errorf("waiting for the seed %s, which may hold the data of a cluster; "+
 			"to form a new cluster without it, put the address of node %q in the seeds", silent[0], n.ID)
 	}
 	return nil
@@ -270,8 +270,8 @@ func (m *Membership) checkSingleNodes(addresses []string) error {
 		case r.missingResponses() == 0:
 		case r.hasChanged:
 			return fmt.Errorf("different nodes respond at the seed %s, as behind a load balancer, "+
-				"which may hide a cluster; to form a new cluster, replace this seed (--join) by the addresses of "+
-				"the nodes, or by a DNS name that has them all, such as a headless service", addr)
+				"which may hide a cluster; to form a new cluster, replace this seed (--join) with the addresses of "+
+				"the nodes, or with a DNS name that resolves to all of them, such as a headless service", addr)
 		default:
 			return fmt.Errorf("waiting for the seed %s, which responds to only some calls", addr)
 		}

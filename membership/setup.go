@@ -191,8 +191,8 @@ func (s survey) findWrongAdvertise() *setupMistake {
 func (s survey) checkAddress(n nodeinfo.Info) *setupMistake {
 	found, responds := s.nodes[n.Address]
 	err := s.errors[n.Address]
-	text := fmt.Sprintf("%s runs, but its advertised address %s does not work: ", n.ID, n.Address)
-	fix := fmt.Sprintf("make sure that Advertise (--advertise) of %s leads from all nodes to its own server", n.ID)
+	text := fmt.Sprintf("%s is running, but its advertised address %s does not work: ", n.ID, n.Address)
+	fix := fmt.Sprintf("make sure that Advertise (--advertise) of %s points to its own server from all nodes", n.ID)
 
 	switch {
 	case responds && found.ServerID != n.ServerID:
@@ -258,7 +258,7 @@ func (s survey) findWrongExpect() *setupMistake {
 		}
 	case disagree, knowsAllSeeds && len(nodes) >= highest:
 		return &setupMistake{
-			text: "BootstrapExpect is " + strings.Join(values, ", ") + ", so these nodes form no cluster",
+			text: "BootstrapExpect is " + strings.Join(values, ", ") + ", so these nodes cannot form a cluster",
 			fix:  "for a new cluster, give all its first nodes the same BootstrapExpect (--expect)" + afterLoss,
 		}
 	default:

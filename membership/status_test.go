@@ -29,7 +29,7 @@ func TestFindDifferences(t *testing.T) {
 		want    string
 	}{
 		"the same":                  {contact{info: nodeinfo.Info{Level: 3, Options: "Timeout=0s MaxVoters=5"}}, 7, ""},
-		"it has an earlier version": {contact{info: nodeinfo.Info{Level: 2}}, 0, "LEVEL_HELD the cluster cannot rise above feature level 2, because b supports no higher one"},
+		"it has an earlier version": {contact{info: nodeinfo.Info{Level: 2}}, 0, "LEVEL_HELD the cluster cannot rise above feature level 2, because b does not support a higher one"},
 		"it has other options":      {contact{info: nodeinfo.Info{Level: 3, Options: "MaxVoters=3 New=1 Timeout=1h0m0s"}}, 0, "OPTIONS_DIFFER MaxVoters is 5 on a and 3 on b; Timeout is 0s on a and 1h0m0s on b"},
 		"it falls behind":           {contact{info: nodeinfo.Info{Level: 3}, behindSince: now.Add(-time.Hour), behindBy: 100}, 120_000, "SERVER_LAGS b is 120000 log entries behind"},
 		"it catches up":             {contact{info: nodeinfo.Info{Level: 3}, behindSince: now.Add(-time.Hour), behindBy: 130_000}, 120_000, ""},

@@ -82,7 +82,7 @@ func (f secretFlag) read() (lines []string, err error) {
 
 	lines = strings.FieldsFunc(text, func(r rune) bool { return r == '\n' || r == '\r' })
 	if isSet && (len(lines) == 0 || len(lines) > 2) {
-		return nil, config.UsageErrorf("%s has %d lines, but want one with the secret and, while it changes, "+
+		return nil, config.UsageErrorf("%s contains %d lines; want one with the secret and, while it changes, "+
 			"one with the old secret", f.source(), len(lines))
 	}
 	return lines, nil
@@ -104,7 +104,7 @@ func (f backendFlags) apply(ctx context.Context, o *chat.Options) (err error) {
 	}
 	for _, key := range o.HostKeys {
 		if len(key) < 32 {
-			return config.UsageErrorf("%s has a key of %d bytes, but want at least 32; "+
+			return config.UsageErrorf("%s contains a key of %d bytes, but at least 32 are required; "+
 				"create one with openssl rand -hex 32", f.hostKey.source(), len(key))
 		}
 	}

@@ -34,9 +34,9 @@ func TestBackendFlags(t *testing.T) {
 	}
 
 	for _, tt := range []struct{ variable, args, want string }{
-		{"CHAT_JWT_SECRET=", "", "CHAT_JWT_SECRET has 0 lines"},
-		{"CHAT_JWT_SECRET=short", "", "secret 1 of CHAT_JWT_SECRET has 5 bytes"},
-		{"CHAT_HOST_KEY=short", "", "CHAT_HOST_KEY has a key of 5 bytes"},
+		{"CHAT_JWT_SECRET=", "", "CHAT_JWT_SECRET contains 0 lines"},
+		{"CHAT_JWT_SECRET=short", "", "secret 1 of CHAT_JWT_SECRET is 5 bytes long"},
+		{"CHAT_HOST_KEY=short", "", "CHAT_HOST_KEY contains a key of 5 bytes"},
 		{"", "--jwt-audience shop", "want CHAT_JWT_SECRET or --jwt-keys"},
 		{"", "--users-start-conversations", "want CHAT_JWT_SECRET or --jwt-keys"},
 		{"", "--jwt-keys https://login.example", "want --jwt-issuer and --jwt-audience"},

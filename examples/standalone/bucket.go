@@ -23,7 +23,7 @@ func (f flags) setBucket(o *chat.Options) (err error) {
 	}
 	o.Restore = f.restore
 	if location == "" && o.Restore {
-		return config.UsageErrorf("--restore needs --bucket, with the S3 URL or the directory that has the backup")
+		return config.UsageErrorf("--restore needs --bucket, with the S3 URL or the directory that contains the backup")
 	}
 
 	if location != "" {

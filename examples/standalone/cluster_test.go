@@ -144,10 +144,10 @@ func TestTools_Cluster(t *testing.T) {
 		{"diagnose --json", `{"code":"CERTIFICATE_EXPIRES","node":"four","critical":false,`, ""},
 		{"members --json", `"id":"two","address":"` + c.addrs[1] + `"`, ""},
 		{"transfer two", "two is the leader", ""},
-		{"transfer four", "", "the command members shows which voters respond"},
+		{"transfer four", "", "the members command shows which voters respond"},
 		{"raise-level 99", "nothing was done; add --yes", ""},
 		{"raise-level 99 --yes", "", "the call needs feature level 99, and"},
-		{"raise-level next", "", "the command status shows the pending level"},
+		{"raise-level next", "", "the status command shows the pending level"},
 		{"keep three", "three stays in the cluster", ""},
 		{"keep nobody", "", "the servers are four, one, three, two"},
 		{"remove nobody", "", "the servers are four, one, three, two"},
@@ -232,7 +232,7 @@ func TestTools_Cluster(t *testing.T) {
 	c.want("the cluster accepts no messages", "status")
 	for _, args := range []string{"members", "remove one", "remove one --yes", "change one", "keep one", "transfer", "transfer two"} {
 		out, err := c.run(strings.Fields(args)...)
-		if err == nil || !strings.Contains(err.Error(), "the command status shows the next step") {
+		if err == nil || !strings.Contains(err.Error(), "the status command shows the next step") {
 			t.Errorf("%s without a quorum: %v\n%s", args, err, out)
 		}
 	}

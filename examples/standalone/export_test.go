@@ -47,13 +47,13 @@ func TestExport(t *testing.T) {
 
 	all := "export " + path("chat.jsonl")
 	source.want(all, `^exported to .*chat.jsonl and the directory .*chat.files\nusers: 3, rooms: 3, messages: 5, files: 1, .*\n$`)
-	source.want(all, "^error: .*overwrites nothing")
+	source.want(all, "^error: .*never overwrites anything")
 	t.Run("SQLite", func(t *testing.T) { checkSQLite(t, dir) })
 
 	part := "export " + path("acme.jsonl")
 	source.want(part+" --key-prefix=", "^wrong usage: --key-prefix is empty")
 	source.want(part+" --user-list=", "^wrong usage: --user-list is empty")
-	source.want(part+" --user-list "+write("empty", "\n"), "^error: .*is empty.*one user in each line")
+	source.want(part+" --user-list "+write("empty", "\n"), "^error: .*is empty.*one user per line")
 	source.want(part+" --user-list "+write("map", `{"ada": "ada"}`), "^error: .*has JSON")
 	source.want("export -", "^wrong usage: .*name a file")
 	source.want("export "+path("missing/chat.jsonl"), "^error: nothing was exported.*choose a directory")

@@ -129,7 +129,7 @@ func (e *exactReader) Read(p []byte) (n int, err error) {
 	}
 	if e.left == 0 && err == nil {
 		if _, err = io.ReadFull(e.r, make([]byte, 1)); err == nil {
-			err = fmt.Errorf("%w: the data has more than %d bytes", fs.ErrInvalid, e.size)
+			err = fmt.Errorf("%w: the data is longer than %d bytes", fs.ErrInvalid, e.size)
 		}
 	}
 	if err == io.EOF && e.left > 0 {

@@ -142,7 +142,7 @@ func TestCatalog(t *testing.T) {
 
 	o := RestoreOptions{Bucket: fillBucket(t, "A!"), NodeID: "a", Advertise: "a:1", DataDir: t.TempDir()}
 	_, err := RestoreAt(t.Context(), time.Time{}, o)
-	expectError(t, err, ErrTimeNotInBackup, "no continuous backup")
+	expectError(t, err, ErrTimeNotInBackup, "does not contain a continuous backup")
 }
 
 func TestCatalog_End(t *testing.T) {

@@ -50,7 +50,7 @@ func awaitLeaseEnd(ctx context.Context, b bucket.Bucket, progress func(Progress)
 	var report func(int64)
 	return fencing.AwaitEnd(ctx, restore.RetryingBucket{Bucket: b}, func(left time.Duration) {
 		if report == nil {
-			report = progressFunc(progress).Step("waiting for the end of the owner's lease", "seconds", total)
+			report = progressFunc(progress).Step("waiting for the owner's lease to expire", "seconds", total)
 		}
 		report(total - int64(left/time.Second))
 	})

@@ -222,7 +222,7 @@ func (r recoverer) checkRecoverable(d *datadir.Dir, checked store.CheckResult) e
 			"use the data directory of one of its servers, %s, or restore a backup",
 			r.NodeID, r.OldClusterID, others)
 	case !voters && len(r.Corruption) == 0:
-		return fmt.Errorf("node %q needs no other node for a quorum: start it as before", r.NodeID)
+		return fmt.Errorf("node %q does not need another node for a quorum: start it as before", r.NodeID)
 	}
 	return nil
 }
@@ -295,8 +295,8 @@ func (r recoverer) checkServers(ctx context.Context, named []string) error {
 		switch {
 		case results[i] == nil:
 			return fmt.Errorf("%w: the address %s of server %q accepts connections; "+
-				"a server that runs may have acknowledged changes that this node does not have; "+
-				"if the quorum is lost for good, stop all nodes, also those with empty directories",
+				"a running server may have acknowledged changes that this node does not have; "+
+				"if the quorum is lost for good, stop all nodes, including those with empty directories",
 				ErrQuorumAlive, s.Address, s.ID)
 		case !errno.Is(results[i], syscall.ECONNREFUSED):
 			r.Unreachable = append(r.Unreachable, s.ID)

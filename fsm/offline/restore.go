@@ -162,7 +162,7 @@ func (o RestoreOptions) emptyDir() (string, error) {
 		return dir, nil
 	}
 	return "", fmt.Errorf(
-		"%s: %w: not empty, and may have newer data than the backup; "+
+		"%s: %w: not empty, and may contain newer data than the backup; "+
 			"move it away and keep it until the restored cluster works, or choose another directory",
 		dir, fs.ErrExist)
 }

@@ -88,7 +88,7 @@ func VerifyBucket(ctx context.Context, b bucket.Bucket, options ...VerifyOption)
 		return v, fmt.Errorf("the newest state cannot be restored: %w", err)
 	case err != nil:
 		problems = append(problems, errors.New("the newest state cannot be restored; a running cluster writes a new base "+
-			"after its next read-back, which a change of the leader or a restart begins"))
+			"after its next read-back, which a leader change or a restart triggers"))
 	case len(problems) > 0:
 		problems = append(problems, errors.New("the newest state can still be restored"))
 	}
@@ -100,7 +100,7 @@ func VerifyBucket(ctx context.Context, b bucket.Bucket, options ...VerifyOption)
 	if c.End.Loss != nil {
 		problems = append(problems, c.End.Explain())
 	} else if c.IsStale() {
-		problems = append(problems, fmt.Errorf("%w: %w; if the cluster runs, its status has the reason, "+
+		problems = append(problems, fmt.Errorf("%w: %w; if the cluster is running, its status shows the reason, "+
 			"and otherwise you can still restore the newest state", ErrTimeNotInBackup, c.End.Explain()))
 	}
 	return v, errors.Join(problems...)

@@ -411,7 +411,7 @@ func TestBot_Faults(t *testing.T) {
 			"re: panic (interrupted)", "re: error (interrupted)", "re: hang (interrupted)", "re: last")
 
 		log := fmt.Sprint(logs.FilterField(zap.String("bot", "bot")).All())
-		for _, want := range []string{"a defect", "the model is down", "does not return", "Timeout of 10s"} {
+		for _, want := range []string{"a defect", "the model is down", "has not returned", "Timeout of 10s"} {
 			if !strings.Contains(log, want) {
 				t.Errorf("the log lacks %q: %s", want, log)
 			}

@@ -180,7 +180,7 @@ func TestContinuousBackup_Repair(t *testing.T) {
 
 		v, err := offline.VerifyBucket(ctx, b)
 		if err == nil || !strings.Contains(err.Error(), "1 of the 2 files") ||
-			!strings.Contains(err.Error(), "has 0 instead of 7 bytes") || len(v.Ranges) != 1 {
+			!strings.Contains(err.Error(), "is 0 bytes long instead of 7") || len(v.Ranges) != 1 {
 			t.Errorf("got %+v and %v, want the times after the new base, and an empty file", v, err)
 		}
 	})

@@ -440,7 +440,7 @@ func TestHandover_Timeout(t *testing.T) {
 		assert.Equal(t, 20*time.Second, time.Since(start).Round(time.Second))
 		assert.Equal(t, "n1 n2 n3", voterIDs(c))
 
-		warnings := formatLogs(t, logs.FilterMessageSnippet("stops without a handover"))
+		warnings := formatLogs(t, logs.FilterMessageSnippet("stopping without handing over"))
 		assert.Equal(t, 1, len(warnings), "%q", warnings)
 		assert.Contains(t, warnings[0], "no other server was ready")
 	})
@@ -607,10 +607,10 @@ func TestHandover_UnfinishedCopy(t *testing.T) {
 
 		for _, err := range drainTogether(within(t, 5*time.Second), t, old) {
 			assert.IsError(t, err, chat.ErrHandoverFailed)
-			assert.Contains(t, err.Error(), "keep /data, which may have the only copy")
+			assert.Contains(t, err.Error(), "keep /data, which may contain the only copy")
 		}
 		assert.Equal(t, 3, f.logs.FilterMessageSnippet("if it is killed meanwhile, keep its disk").Len())
-		assert.Equal(t, 3, f.logs.FilterMessageSnippet("stops without a handover").Len())
+		assert.Equal(t, 3, f.logs.FilterMessageSnippet("stopping without handing over").Len())
 
 		time.Sleep(time.Minute)
 		for _, n := range successors {

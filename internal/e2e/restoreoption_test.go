@@ -285,9 +285,9 @@ func TestRestoreOption_NeverEmpty(t *testing.T) {
 	}
 
 	for want, spoil := range map[string]func(*chattest.Node, *buckettest.Memory){
-		"no continuous backup": func(_ *chattest.Node, b *buckettest.Memory) { deleteAll(b, "backup/") },
-		"access denied":        func(_ *chattest.Node, b *buckettest.Memory) { b.Fail(errors.New("access denied")) },
-		"bucket":               func(_ *chattest.Node, b *buckettest.Memory) { b.Hang() },
+		"does not contain a continuous backup": func(_ *chattest.Node, b *buckettest.Memory) { deleteAll(b, "backup/") },
+		"access denied":                        func(_ *chattest.Node, b *buckettest.Memory) { b.Fail(errors.New("access denied")) },
+		"bucket":                               func(_ *chattest.Node, b *buckettest.Memory) { b.Hang() },
 		"corrupt": func(_ *chattest.Node, b *buckettest.Memory) {
 			for key := range b.Objects("backup/") {
 				must.Do(b.Put(context.Background(), key, strings.NewReader("junk"), 4))
@@ -300,7 +300,7 @@ func TestRestoreOption_NeverEmpty(t *testing.T) {
 				}
 			}
 		},
-		"has left no backup": func(n *chattest.Node, b *buckettest.Memory) {
+		"left no backup": func(n *chattest.Node, b *buckettest.Memory) {
 			n.Wipe()
 			n.Restart()
 			must.Do(n.Ready(context.Background()))

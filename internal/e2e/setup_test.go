@@ -99,7 +99,7 @@ func TestSetup(t *testing.T) {
 		"another BootstrapExpect": {"n2", func(s *setup) { s.BootstrapExpect = 5 }, "3 on n1, 5 on n2"},
 		"an interceptor": {
 			all, intercept(codes.Unauthenticated), "n2:9 and n3:9: an interceptor or a proxy rejects the call with " +
-				"Unauthenticated (no API key): let calls pass if chat.IsPeerMethod",
+				"Unauthenticated (no API key): let calls through if chat.IsPeerMethod",
 		},
 		"an interceptor with a plain error": {"n3", intercept(codes.Unknown), "IsPeerMethod"},
 		"no Register":                       {all, func(s *setup) { s.omitsRegister = true }, "call Node.Register"},

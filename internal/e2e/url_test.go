@@ -244,7 +244,7 @@ func TestURL_OwnURLBlocked(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
 			err := c.nodes["n3"].Ready(ctx)
 			cancel()
-			if !strings.Contains(fmt.Sprint(err), "if it leads to a login, let this path pass") {
+			if !strings.Contains(fmt.Sprint(err), "if it leads to a login, let this path through") {
 				t.Errorf("got %v, want the cause", err)
 			}
 
@@ -264,7 +264,7 @@ func TestURL_WrongAddress(t *testing.T) {
 		fixes := map[string]string{
 			"http://n1/chat/":   "give all nodes the same secret",
 			"http://n1/talk/":   "end the URL with the prefix of Node.Handler",
-			"https://n1:80/":    "begin its URL with http://",
+			"https://n1:80/":    "start its URL with http://",
 			"http://n1:9/chat/": "write its address as n1:9",
 			"n1:80":             "such as http://n1:80/chat/",
 		}

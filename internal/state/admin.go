@@ -24,7 +24,7 @@ func (t *tx) adminUpdateAccount(c *AdminUpdateAccount) *Result {
 	kind := cmp.Or(c.Kind, kindOf(a))
 	switch hasPassword := c.PasswordHash != ""; {
 	case c.Kind != 0 && kind != Person && kind != Bot:
-		return invalid("an account cannot get this kind; use PERSON or BOT")
+		return invalid("an account cannot be changed to this kind; use PERSON or BOT")
 	case len(c.PasswordHash) > MaxPasswordHash:
 		return tooLong("password_hash", MaxPasswordHash)
 	case kind != Person && hasPassword:

@@ -22,7 +22,8 @@ func (v *View) CheckSignal(account, room uint64) (parent uint64, err error) {
 	case !a.maySend():
 		return 0, Err(needsRole(a.roleToSend(), "send messages or signals"))
 	case a.parent.Members > MaxSignalMembers:
-		return 0, Err(limitReached("rooms with more than %d members have no signals; send none here", MaxSignalMembers))
+		return 0, Err(limitReached("rooms with more than %d members do not support signals; do not send any here",
+			MaxSignalMembers))
 	}
 	return cmp.Or(a.rec.Parent, room), nil
 }

@@ -153,7 +153,7 @@ func checkImport(c *ImportMessages) *Result {
 	case slices.ContainsFunc(c.Members, isUnknown), slices.ContainsFunc(c.Direct, isUnknown):
 		return malformed("a member is not among the users of the import")
 	case len(c.Accounts) > 0 && len(c.Messages)+len(c.Memberships)+len(c.Members) > 0:
-		return malformed("the import has both accounts and the content of a room")
+		return malformed("the import contains both accounts and the content of a room")
 	}
 	return checkRules(c.Details.GetRules())
 }

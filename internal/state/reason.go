@@ -45,7 +45,7 @@ var reasonErrors = map[fsmpb.Reason]error{
 			"pixels; scale it down or convert it, and upload it again",
 		chaterr.ErrInvalid, MaxAvatarBytes>>20, MaxAvatarSide),
 	fsmpb.Reason_REASON_FILE_QUOTA_EXCEEDED: fmt.Errorf(
-		"no space for a further file: %w", chaterr.ErrQuotaExceeded),
+		"no space for another file: %w", chaterr.ErrQuotaExceeded),
 	fsmpb.Reason_REASON_DAILY_UPLOADS_EXCEEDED: fmt.Errorf(
 		"%w: too much was uploaded today by this account, or by the guests or new accounts from its address; "+
 			"try again after midnight (UTC)", chaterr.ErrLimit),
@@ -55,10 +55,10 @@ var reasonErrors = map[fsmpb.Reason]error{
 	fsmpb.Reason_REASON_STREAM_OPEN: fmt.Errorf(
 		"%w: the message is still being streamed; finish or stop it before an edit", chaterr.ErrInvalid),
 	fsmpb.Reason_REASON_WRONG_OFFSET: fmt.Errorf(
-		"%w: the offset is after the end of the message, or the message has another text there; "+
+		"%w: the offset is after the end of the message, or the message contains different text there; "+
 			"read the message, and append at the size of its text in bytes", chaterr.ErrInvalid),
 	fsmpb.Reason_REASON_TEXT_TOO_LONG: fmt.Errorf(
-		"%w: the message would have more than %d bytes; finish it, and continue in a new message",
+		"%w: the message would exceed %d bytes; finish it, and continue in a new message",
 		chaterr.ErrInvalid, MaxText),
 	fsmpb.Reason_REASON_TOO_MANY_STREAMS: fmt.Errorf(
 		"%w: the sender has %d open messages here; finish one of them first", chaterr.ErrLimit, MaxOpenStreams),
@@ -115,13 +115,13 @@ func limitReached(format string, args ...any) *Result {
 }
 
 // malformed rejects a command that no correct node proposes.
-func malformed(fault string) *Result { return invalid("%s; report this as a bug of chat", fault) }
+func malformed(fault string) *Result { return invalid("%s; report this as a bug in chat", fault) }
 
 // outdated rejects a command that a node has derived from an earlier state.
 func outdated(fault string) *Result { return invalid("%s; read the state again", fault) }
 
 func tooLong(field string, maxBytes int) *Result {
-	return invalid("%s has more than %d bytes; shorten it", field, maxBytes)
+	return invalid("%s is longer than %d bytes; shorten it", field, maxBytes)
 }
 
 func invalidSize(field string, maxBytes int) *Result {

@@ -264,7 +264,7 @@ func (t *tx) joinRoom(c *JoinRoom) *Result {
 	case m != nil && !m.Left:
 		return t.archiveRoom(&ArchiveRoom{Room: c.Room, Restore: true})
 	case m.GetRole() == RoleBanned:
-		return notAllowed("you are banned from this room; ask a moderator to end the ban")
+		return notAllowed("you are banned from this room; ask a moderator to lift the ban")
 	case t.needsInvitation(rec) && m.GetRole() != RoleInvited:
 		return notAllowed("you need an invitation to this room; ask a moderator")
 	case !t.mayJoin(t.account, rec):

@@ -89,7 +89,7 @@ func (t *tx) setRole(c *SetRole) *Result {
 	case c.Role == RoleInvited && t.isGuest(t.account):
 		return notAllowed("guests cannot invite users; register an account")
 	case liftsRestriction(m, c.Role) && own < max(m.RestrictedBy, RoleModerator):
-		return notAllowed("your role cannot end the ban or the restriction of this user; " +
+		return notAllowed("your role cannot lift the ban or the restriction of this user; " +
 			"ask a user with a higher role, or an operator")
 	case isContact && !t.acceptsContact(account):
 		return newRejection(fsmpb.Reason_REASON_NOT_ACCEPTED)
@@ -185,7 +185,7 @@ func checkInvitation(rec *fsmpb.Room, actor, invitee Role) *Result {
 	case !mayInvite(rec.Rules, actor):
 		return needsRole(roleToInvite(rec.Rules), "invite users")
 	case invitee == RoleBanned:
-		return notAllowed("the user is banned from this room; a moderator must end the ban first")
+		return notAllowed("the user is banned from this room; a moderator must lift the ban first")
 	}
 	return nil
 }

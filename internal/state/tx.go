@@ -80,7 +80,7 @@ func (t *tx) run(d decodedCommand) *Result {
 	case !t.sessionActive(Actor{c.Account, c.Session}, t.batch.meta.TimeMs):
 		return newRejection(fsmpb.Reason_REASON_UNAUTHENTICATED)
 	case d.kind.admin && !t.activeAccount(c.Account).GetOperator():
-		return notAllowed("only operators may do this; ask an operator for the rights")
+		return notAllowed("only operators may do this; ask an operator for permission")
 	}
 
 	if len(c.OperationId) == 0 {

@@ -435,7 +435,7 @@ func (c *Cluster) checkGoroutines() {
 			return
 		}
 		if time.Since(start) > c.goroutineTimeout {
-			c.t.Errorf("chattest: these goroutines of the cluster still run %v after the test:\n%s",
+			c.t.Errorf("chattest: these goroutines of the cluster are still running %v after the test:\n%s",
 				c.goroutineTimeout, strings.Join(running, "\n\n"))
 			return
 		}

@@ -99,7 +99,7 @@ func checkMessaging(c *Cluster) {
 	for _, cl := range clients {
 		account, err := cl.OwnAccount(c.t.Context())
 		if err != nil {
-			c.t.Fatalf("chattest: read the own account: %v", err)
+			c.t.Fatalf("chattest: read the user's own account: %v", err)
 		}
 		members = append(members, account.Name)
 		sub, err := cl.Subscribe(c.t.Context(), client.SubscribeOptions{})

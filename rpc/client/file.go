@@ -251,7 +251,7 @@ func (t *transfer) run(ctx context.Context, req proto.Message,
 	return err
 }
 
-var errStalled = errors.New("the transfer has not moved")
+var errStalled = errors.New("the transfer has made no progress")
 
 // finalError is an error that no other node would cure.
 type finalError struct{ error }

@@ -68,7 +68,8 @@ func (v *Verifier) userOf(claims jwt.MapClaims, fromProvider bool) (user chat.Id
 		}
 	}
 	if user.ID == "" {
-		return user, fmt.Errorf("the token names no user: its claim %q must be a string or an integer", v.options.UserClaim)
+		return user, fmt.Errorf("the token does not identify a user: its claim %q must be a string or an integer",
+			v.options.UserClaim)
 	}
 	if err := v.checkVerified(claims, user.ID, fromProvider); err != nil {
 		return chat.Identity{}, err
@@ -110,7 +111,7 @@ func (v *Verifier) checkVerified(claims jwt.MapClaims, id string, fromProvider b
 
 	isVerified := proof == true || proof == "true" // some providers send a string
 	if !isVerified || claims[claim] != id {
-		return fmt.Errorf("the token does not prove its user: the claim %s must have the ID, and %[1]s_verified "+
+		return fmt.Errorf("the token does not prove its user: the claim %s must contain the ID, and %[1]s_verified "+
 			"must be true; verify it at the provider, or identify users by sub", claim)
 	}
 	return nil

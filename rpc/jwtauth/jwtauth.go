@@ -153,7 +153,7 @@ func (o Options) validate() error {
 	var errs []error
 	for i, secret := range o.Secrets {
 		if len(secret) < minSecretBytes {
-			errs = append(errs, fmt.Errorf("secret %d of Secrets has %d bytes: want at least %d random bytes",
+			errs = append(errs, fmt.Errorf("secret %d of Secrets is %d bytes long: want at least %d random bytes",
 				i+1, len(secret), minSecretBytes))
 		}
 	}
@@ -174,7 +174,7 @@ func (o Options) validate() error {
 	return errors.Join(errs...)
 }
 
-var errNoToken = errors.New("the call has no token; send the header Authorization with Bearer and a JWT")
+var errNoToken = errors.New("the call has no token; send the Authorization header with Bearer and a JWT")
 
 // Authenticate is the function for [chat.Options.Authenticator]. It calls
 // [Verifier.Verify] with the bearer token of a call.
@@ -194,7 +194,7 @@ func (v *Verifier) Authenticate(ctx context.Context) (chat.Identity, error) {
 // log the user out. A token may have 16 KiB.
 func (v *Verifier) Verify(token string) (chat.Identity, error) {
 	if len(token) > maxTokenBytes {
-		return chat.Identity{}, fmt.Errorf("the token has %d bytes, at most %d are allowed", len(token), maxTokenBytes)
+		return chat.Identity{}, fmt.Errorf("the token is %d bytes long, at most %d are allowed", len(token), maxTokenBytes)
 	}
 
 	hash := sha256.Sum256([]byte(token))

@@ -140,8 +140,8 @@ func TestVerify(t *testing.T) {
 			{"milliseconds", own.sign(jwt.MapClaims{"exp": (now - 3600) * 1000}), "", "milliseconds"},
 			{"infinite", ec.sign(jwt.MapClaims{"exp": json.Number("1e999")}), "", "9999"},
 			{"other issuer", ec.sign(jwt.MapClaims{"iss": "https://other.example"}), "", "issuer"},
-			{"no user", own.sign(jwt.MapClaims{"sub": nil}), "", "names no user"},
-			{"fraction", own.sign(jwt.MapClaims{"sub": 1.5}), "", "names no user"},
+			{"no user", own.sign(jwt.MapClaims{"sub": nil}), "", "does not identify a user"},
+			{"fraction", own.sign(jwt.MapClaims{"sub": 1.5}), "", "does not identify a user"},
 			{"forged", newSigner("ec").sign(nil), "", "signature is invalid"},
 			{"public key as secret", signer{jwt.SigningMethodHS256, publicKey, "rsa"}.sign(nil), "", "signature is invalid"},
 			{"other algorithm", signer{jwt.SigningMethodHS512, secret, ""}.sign(nil), "", "HS512 is invalid"},
@@ -284,7 +284,7 @@ func TestHandler_RejectedToken(t *testing.T) {
 func TestNew_InvalidOptions(t *testing.T) {
 	for want, o := range map[string]Options{
 		"want Secrets or KeysURL":  {},
-		"has 5 bytes":              {Secrets: [][]byte{[]byte("short")}},
+		"is 5 bytes long":          {Secrets: [][]byte{[]byte("short")}},
 		"want Issuer and Audience": {KeysURL: issuer, Issuer: issuer},
 		"want https://":            {KeysURL: "http://login.example", Issuer: issuer, Audience: "shop"},
 		"a host in KeysURL":        {KeysURL: "://", Issuer: issuer, Audience: "shop"},

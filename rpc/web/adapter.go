@@ -235,7 +235,7 @@ func (a *adapter) Hijack() (conn net.Conn, buffers *bufio.ReadWriter, err error)
 	}
 	if err != nil || conn == nil || buffers == nil {
 		return nil, nil, fmt.Errorf("a middleware of the application blocks WebSockets: "+
-			"%T has no working method Hijack or Unwrap; let requests with the header Upgrade bypass it", a.w)
+			"%T has no working Hijack or Unwrap method; let requests with the Upgrade header bypass it", a.w)
 	}
 	return conn, buffers, nil
 }
@@ -313,7 +313,7 @@ func (a *adapter) explainReadError() string {
 	switch {
 	case errors.Is(err, os.ErrDeadlineExceeded) && a.deadlines == nil:
 		return fmt.Sprintf("took longer than the ReadTimeout of the application's server; "+
-			"raise it, or give the middleware %T a method Unwrap", a.w)
+			"raise it, or give the middleware %T an Unwrap method", a.w)
 	case err == nil, errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF), isNetwork,
 		errors.Is(a.request.Context().Err(), context.Canceled):
 		return ""

@@ -199,7 +199,7 @@ func TestMiddleware(t *testing.T) {
 			if isOpen == c.blocksSocket {
 				t.Errorf("socket: got %s", res.Status)
 			} else if !isOpen {
-				if body := readAll(t, res.Body); !strings.Contains(body, "no working method Hijack") {
+				if body := readAll(t, res.Body); !strings.Contains(body, "no working Hijack or Unwrap method") {
 					t.Errorf("socket: got %s: %s", res.Status, body)
 				}
 			}

@@ -223,7 +223,7 @@ func rejectUnknownPath(w http.ResponseWriter, r *http.Request) {
 	writeError(w, http.StatusNotFound, "%s %s does not exist. "+
 		"There are POST /raftchat.v1.SERVICE/METHOD, GET /events, GET /socket, PUT /files, GET /files/ID, "+
 		"GET /client.js and GET /openapi.yaml, which describes all methods. "+
-		"Only gRPC has EventService.Connect and FileService.UploadFile. "+
+		"EventService.Connect and FileService.UploadFile require gRPC. "+
 		"If the path has a prefix, pass that prefix to Node.Handler.", r.Method, r.URL.Path)
 }
 
@@ -231,7 +231,7 @@ func rejectUnknownPath(w http.ResponseWriter, r *http.Request) {
 // public, so it omits the reason, which can name the addresses of nodes.
 func (s *serviceMux) serveReady(w http.ResponseWriter, _ *http.Request) {
 	if s.options.Ready() != nil {
-		http.Error(w, "not ready; Node.Ready and Node.Status have the reason", http.StatusServiceUnavailable)
+		http.Error(w, "not ready; see Node.Ready and Node.Status for the reason", http.StatusServiceUnavailable)
 		return
 	}
 	_, _ = io.WriteString(w, "ready\n") // fails if the caller has disconnected

@@ -381,7 +381,7 @@ func TestHandler_Mistakes(t *testing.T) {
 			{"POST", "raftchat.v1.RoomService/CreateRoom", "application/json", `{"rules":{"invite":"OWNER"}}`, 400, `"OWNER"`},
 			{"POST", "raftchat.v1.AccountService/LogIn", "application/json", "{}", 404, "GET /openapi.yaml"},
 			{"POST", "raftchat.v1.EventService/Subscribe", "application/json", "{}", 415, "GET /events"},
-			{"POST", "raftchat.v1.EventService/Connect", "application/connect+json", "{}", 404, "Only gRPC has EventService.Connect"},
+			{"POST", "raftchat.v1.EventService/Connect", "application/connect+json", "{}", 404, "EventService.Connect and FileService.UploadFile require gRPC"},
 			{"POST", "events", "application/json", "{}", 404, "GET /events"},
 			{"GET", "nothing", "", "", 404, "GET /events"},
 			{"GET", "events", "", "", 401, "not logged in"},

@@ -33,7 +33,7 @@ func checkOrigin(allow func(string) bool, next http.Handler) http.Handler {
 		isAllowed := origin != "" && allow != nil && allow(origin)
 		if !isAllowed && isOtherOrigin(r) {
 			writeError(w, http.StatusForbidden,
-				"pages of the origin %q may not call this handler, see Options.Web.AllowOrigin", origin)
+				"pages from the origin %q may not call this handler, see Options.Web.AllowOrigin", origin)
 			return
 		}
 
@@ -50,7 +50,7 @@ func checkOrigin(allow func(string) bool, next http.Handler) http.Handler {
 				return
 			}
 			if needsNoPreflight(r) && isOtherOrigin(r) {
-				writeError(w, http.StatusForbidden, "pages of other origins must send the header Authorization")
+				writeError(w, http.StatusForbidden, "pages from other origins must send the Authorization header")
 				return
 			}
 		}

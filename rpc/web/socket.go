@@ -52,7 +52,7 @@ var (
 	errNoSocketMethod = grpcerr.Failure{
 		Code:   codes.Unimplemented,
 		Reason: "UNIMPLEMENTED",
-		Message: "a socket has the methods of raftchat.v1, such as /raftchat.v1.MessageService/Send, " +
+		Message: "a socket serves the methods of raftchat.v1, such as /raftchat.v1.MessageService/Send, " +
 			"except EventService.Connect",
 	}.Err()
 	errSocketClosing = status.Error(codes.Unavailable, "the socket is closing; open a new one")
@@ -113,7 +113,7 @@ func isSocketHandshake(r *http.Request) bool {
 
 func rejectSocket(w http.ResponseWriter, _ *http.Request) {
 	writeError(w, http.StatusBadRequest, "open a WebSocket with the subprotocol %s; "+
-		"a proxy must pass on the headers Upgrade and Connection over HTTP/1.1", socketProtocol)
+		"a proxy must forward the Upgrade and Connection headers over HTTP/1.1", socketProtocol)
 }
 
 // serveSocket completes the handshake of a socket.

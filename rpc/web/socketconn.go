@@ -61,8 +61,8 @@ var (
 	errIdle      = &closeError{ws.StatusNormalClosure, "no subscription and no authenticated call"}
 	errGoingAway = &closeError{ws.StatusGoingAway, "continue on another node"}
 	errText      = &closeError{ws.StatusUnsupportedData, "send binary messages of the type SocketRequest"}
-	errFlood     = &closeError{ws.StatusPolicyViolation, "too many frames that start no call"}
-	errTooLarge  = &closeError{ws.StatusMessageTooBig, "a message has at most 256 KiB"}
+	errFlood     = &closeError{ws.StatusPolicyViolation, "too many frames that do not start a call"}
+	errTooLarge  = &closeError{ws.StatusMessageTooBig, "a message is limited to 256 KiB"}
 )
 
 // pingFrame is a ping without a payload.

@@ -56,7 +56,7 @@ func pollIfBuffered(next http.Handler) http.Handler {
 }
 
 var errPollEnded = fmt.Errorf("%w: a middleware of the application buffers this stream, because it has no working "+
-	"method Flush or Unwrap; subscribe again with the last cursor", context.DeadlineExceeded)
+	"Flush or Unwrap method; subscribe again with the last cursor", context.DeadlineExceeded)
 
 func (s *serviceMux) streamHandler(path string, m grpc.StreamDesc, service any) http.Handler {
 	call := func(ctx context.Context, req *connect.Request[message], out *connect.ServerStream[message]) error {

@@ -24,7 +24,7 @@ type identity struct {
 
 func newIdentity(secret []byte, contact string) (id identity, err error) {
 	if len(secret) < 32 {
-		return id, fmt.Errorf("the secret has %d bytes: want at least 32 random bytes", len(secret))
+		return id, fmt.Errorf("the secret is %d bytes long: want at least 32 random bytes", len(secret))
 	}
 	if !strings.HasPrefix(contact, "mailto:") && !strings.HasPrefix(contact, "https://") {
 		return id, fmt.Errorf("the contact is %q: want a URL such as mailto:admin@example.com", contact)

@@ -19,7 +19,7 @@ func (s *Sender) enqueue(ctx context.Context, node *chat.Node, r chat.Recipient,
 	select {
 	case s.users <- struct{}{}:
 	case <-ctx.Done():
-		return fmt.Errorf("notifications of %d users wait: %w", maxUsers, ctx.Err())
+		return fmt.Errorf("notifications for %d users are waiting: %w", maxUsers, ctx.Err())
 	}
 
 	s.mu.Lock()

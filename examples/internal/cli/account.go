@@ -171,7 +171,7 @@ func changePassword(ctx context.Context, s *session, _ arguments) error {
 		return err
 	}
 	s.out.print(map[string]any{"password_changed": s.user},
-		"the password is changed, and your other sessions have ended")
+		"the password was changed, and your other sessions were logged out")
 	return nil
 }
 
@@ -200,7 +200,7 @@ func deleteAccount(ctx context.Context, s *session, in arguments) error {
 	effect := "remain without the name"
 	if in.flag {
 		remove = s.client.EraseAccount
-		effect = "are erased within some minutes"
+		effect = "are erased within a few minutes"
 	}
 	if err := remove(ctx, password); err != nil {
 		return err

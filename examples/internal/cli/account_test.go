@@ -26,7 +26,7 @@ func TestPassword(t *testing.T) {
 			return next, nil
 		}
 		alice.enter("/password", "wrong")
-		alice.enter("/password", "the password is changed")
+		alice.enter("/password", "the password was changed")
 
 		bob.enter("/send alice still there?", "")
 		alice.enter("", "still there?")

@@ -65,7 +65,7 @@ var explanations = []struct {
 	},
 	{client.ErrNoBucket, "", ""},
 	{client.ErrBucketUnavailable, "the storage for files is unavailable", "messages still work; try again later"},
-	{client.ErrNoSuchFile, "there is no such file, or you may not read it", "perhaps its message is deleted"},
+	{client.ErrNoSuchFile, "there is no such file, or you may not read it", "its message may have been deleted"},
 	{client.ErrFileTooLarge, "", ""},
 	{client.ErrNoSpace, "", "ask an operator to free disk space"},
 	{client.ErrSlowDown, "", ""},

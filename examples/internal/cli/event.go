@@ -123,7 +123,7 @@ func (l *listener) continueAfterRestore() {
 	l.prompt.setReconnecting(false)
 	l.out.print(map[string]any{"connection": "restored"},
 		"the cluster was restored from a backup; the numbers above may now name other messages, "+
-			"and the history has the messages that you may have missed")
+			"and the history contains any messages that you missed")
 }
 
 // reportConnection shows whether the subscription is live or interrupted. In a

@@ -19,7 +19,7 @@ func BackupKeys() (current []byte, old [][]byte, err error) {
 	for i, key := range keys {
 		isWord := string(key) == "none" || (i > 0 && bytes.HasPrefix(key, []byte("lost:")))
 		if len(key) < minSecret && !isWord {
-			return nil, nil, fmt.Errorf("key %d in CHAT_BACKUP_KEY has %d bytes, but a backup key needs at least %d "+
+			return nil, nil, fmt.Errorf("key %d in CHAT_BACKUP_KEY is %d bytes long, but a backup key needs at least %d "+
 				"without spaces; copy the key of the cluster, or create the first one with openssl rand -hex 32",
 				i+1, len(key), minSecret)
 		}

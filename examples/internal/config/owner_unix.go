@@ -33,7 +33,7 @@ func checkOwner(name string) error {
 		isTrusted := owner == os.Geteuid() || owner == 0
 		if isShared && !isTrusted {
 			return fmt.Errorf("%s belongs to user %d, who could read all data; "+
-				"if it has the data of your node, run the node as that user, or use chown -R %d on it; "+
+				"if it contains your node's data, run the node as that user, or use chown -R %d on it; "+
 				"otherwise use a directory in which other users cannot create files", name, owner, os.Geteuid())
 		}
 

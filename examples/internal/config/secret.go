@@ -45,7 +45,7 @@ func parseSecrets(text []byte) (s Secrets, err error) {
 	}
 
 	if len(lines) > 2 {
-		return s, fmt.Errorf("%d lines, but want one with the cluster secret and, "+
+		return s, fmt.Errorf("%d lines; want one with the cluster secret and, "+
 			"while the secret is changed, one with the old secret", len(lines))
 	}
 	for i, line := range lines {

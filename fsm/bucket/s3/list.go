@@ -37,11 +37,12 @@ const (
 )
 
 var (
-	errOrder = errors.New("the service has listed keys out of order; " +
+	errOrder = errors.New("the service listed keys out of order; " +
 		"retry, because further listings are sorted in memory")
 	errTooMany = errors.New("the service does not list keys in order, and there are too many to sort them in memory; " +
 		"copy the objects to a directory or to a service that sorts keys, and use that bucket")
-	errEndless = errors.New("the service sends pages without end; check its version and the proxies before it")
+	errEndless = errors.New("the service returns an endless sequence of pages; " +
+		"check its version and any proxies in front of it")
 )
 
 // List implements [bucket.Bucket]. It omits objects with invalid keys.

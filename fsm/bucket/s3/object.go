@@ -79,7 +79,7 @@ func (o *object) request() error {
 		return err
 	}
 	if o.position > 0 && !strings.HasPrefix(header.Get("Content-Range"), fmt.Sprintf("bytes %d-", o.position)) {
-		return errors.Join(errors.New("the service has ignored the range"), body.Close())
+		return errors.Join(errors.New("the service ignored the range"), body.Close())
 	}
 
 	o.body = body

@@ -149,7 +149,7 @@ func readPart(ctx context.Context, b bucket.Bucket, s Base, i int) ([]byte, erro
 	part, err := getObject(ctx, b, s.partKey(i))
 	wantSize := min(s.Size-int64(i)*partSize, partSize)
 	if err == nil && int64(len(part)) != wantSize {
-		return nil, newCorruption(s.partKey(i), "does not have the size that its base names")
+		return nil, newCorruption(s.partKey(i), "does not have the size that its base specifies")
 	}
 	return part, err
 }

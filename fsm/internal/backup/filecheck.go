@@ -81,7 +81,7 @@ func (c *FileCheck) confirm(ctx context.Context, b bucket.Bucket, s FileSource, 
 
 	key := state.FileKeyPrefix + f.ID
 	size, err := objectSize(ctx, b, key)
-	problem := fmt.Sprintf("%s has %d instead of %d bytes", key, size, f.Size)
+	problem := fmt.Sprintf("%s is %d bytes long instead of %d", key, size, f.Size)
 	if errors.Is(err, fs.ErrNotExist) {
 		problem = key + " is missing"
 	} else if err != nil || size == f.Size {

@@ -100,7 +100,7 @@ func ReadLog(ctx context.Context, b bucket.Bucket, o LogObject) ([]*raft.Log, er
 	}
 	entries, ok := decodeEntries(data, o.First)
 	if !ok || uint64(len(entries)) != o.Last-o.First+1 {
-		return nil, newCorruption(o.Key(), "does not have the entries that its key names")
+		return nil, newCorruption(o.Key(), "does not contain the entries that its key specifies")
 	}
 	return entries, nil
 }

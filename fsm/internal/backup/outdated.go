@@ -65,7 +65,7 @@ func (u *Uploader) skipLostEntries(ctx context.Context, last uint64) error {
 	r := u.options.Replica
 	lost := last - min(last, r.Applied())
 	if !u.options.Bucket.IsAlone() || lost > maxSkipped {
-		return fmt.Errorf("the bucket has entry %d, but the log of the cluster ends with entry %d; "+
+		return fmt.Errorf("the bucket contains entry %d, but the cluster's log ends at entry %d; "+
 			"nodes may have been started with old copies of their directories", last, r.Committed())
 	}
 

@@ -85,7 +85,7 @@ func (s *progressState) fail(reason string) {
 // disown records that the bucket belongs to another cluster.
 func (s *progressState) disown() {
 	s.turnOff()
-	s.fail("the bucket belongs to another cluster, so this cluster writes no backup")
+	s.fail("the bucket belongs to another cluster, so this cluster does not write a backup")
 }
 
 // turnOn reverses turnOff and disown.

@@ -51,7 +51,7 @@ const (
 
 // errForeignEntries means that a restore would meet entries that the cluster
 // has not committed. A new base does not change that.
-var errForeignEntries = errors.New("it has entries that the cluster has not committed")
+var errForeignEntries = errors.New("it contains entries that the cluster has not committed")
 
 // errLogChanged means that an object was replaced together with its checksum.
 // The read-back cannot tell which one, so only a new base is safe.

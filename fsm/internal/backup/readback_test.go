@@ -343,7 +343,7 @@ func TestReadBack_Files(t *testing.T) {
 		time.Sleep(testWindow/readsPerWindow + 10*time.Second)
 		for _, n := range c.nodes {
 			n.expectFinding(cluster.FilesMissing, "2 of the 1004 files of the newest state: "+
-				"files/0001 has 0 instead of 5 bytes, files/1000 is missing")
+				"files/0001 is 0 bytes long instead of 5, files/1000 is missing")
 		}
 
 		c.put("files/0001", []byte("photo"))

@@ -310,9 +310,9 @@ func (u *Uploader) Findings() (findings []cluster.Finding) {
 		findings = u.findDelay()
 	} else {
 		findings = append(findings, finding.Critical(cluster.BackupUnusable, "",
-			"the present cannot be restored from the continuous backup: "+p.Failure,
+			"the current state cannot be restored from the continuous backup: "+p.Failure,
 			u.warnOfStop()+"write a backup file now, and fix the other findings about the bucket; the leader replaces "+
-				"corrupt objects by a new base, so if that repeats, look for a lifecycle rule or another writer"))
+				"corrupt objects with a new base, so if that happens again, look for a lifecycle rule or another writer"))
 	}
 	if p.FileProblem != "" {
 		findings = append(findings, finding.Warning(cluster.FilesMissing, "", p.FileProblem,
@@ -340,15 +340,15 @@ func (u *Uploader) findDelay() []cluster.Finding {
 	}
 	if u.progress.hasFoundBackup.Load() {
 		return []cluster.Finding{finding.Warning(cluster.BackupBehind, "",
-			"the bucket has a continuous backup, but the cluster has no window, so the backup neither continues "+
+			"the bucket contains a continuous backup, but the cluster has no window, so the backup neither continues "+
 				"nor expires, and deleted text and files stay there",
-			"set a backup window to continue the backup, or set the window 0 to delete it")}
+			"set a backup window to continue the backup, or set the window to 0 to delete it")}
 	}
 
 	isFormed := u.options.State.ClusterID() != ""
 	if u.options.Restore && isFormed && u.window() == 0 && !u.awaitsFirstWindow() {
 		return []cluster.Finding{finding.Warning(cluster.BackupBehind, "",
-			"the node has the option Restore, but the cluster has no backup window, so the bucket lacks its changes",
+			"the node has the Restore option, but the cluster has no backup window, so the bucket lacks its changes",
 			u.warnOfStop()+"set a backup window, or remove the option")}
 	}
 

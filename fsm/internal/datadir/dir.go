@@ -219,7 +219,8 @@ func (d *Dir) initialize(exists bool, nodeID string) error {
 
 func otherNodeError(path, owner, nodeID string) error {
 	return fmt.Errorf("%s: %w; a node cannot be renamed, so start it with the ID %q; "+
-		"only if %q is a further node beside %[3]q, give it its own directory", path, chaterr.ErrOtherNode, owner, nodeID)
+		"only if %q is an additional node beside %[3]q, give it its own directory",
+		path, chaterr.ErrOtherNode, owner, nodeID)
 }
 
 // ensureFreeSpace fails if there is less free space than minFreeSpace. Before
@@ -317,11 +318,11 @@ func (d *Dir) CheckPresent() error {
 	isOwn := exists && id.ServerID == d.ServerID()
 	if err != nil || isOwn {
 		if path := DiskLocation(d.path).MissingFile(); path != "" {
-			return fmt.Errorf("%s was deleted while its node ran: %w", path, chaterr.ErrCorrupt)
+			return fmt.Errorf("%s was deleted while its node was running: %w", path, chaterr.ErrCorrupt)
 		}
 		return nil
 	}
-	return fmt.Errorf("the data directory %s was deleted, moved or replaced while its node ran; "+
+	return fmt.Errorf("the data directory %s was deleted, moved or replaced while its node was running; "+
 		"stop the node, and start it with that directory; "+
 		"let it join with an empty one only if the other nodes have a leader", d.path)
 }

@@ -256,7 +256,7 @@ func TestDataDir_FSGroup(t *testing.T) {
 		assert.NoError(t, err)
 	}
 
-	if _, err := Open(volume, "a"); err == nil || !strings.Contains(err.Error(), "has the data of a node") {
+	if _, err := Open(volume, "a"); err == nil || !strings.Contains(err.Error(), "contains a node's data") {
 		t.Errorf("the root of the volume: %v", err)
 	}
 	if info, err := os.Stat(volume); err != nil || info.Mode().Perm() != 0o770 {
@@ -348,7 +348,7 @@ func TestAdviseDir_KeepsData(t *testing.T) {
 	assert.Contains(t, adviseDir(path, nil, true), "chown -R")
 	if runtime.GOOS != "windows" { // only its mode makes Open reject the volume
 		_, err = Open(volume, "a")
-		assert.Contains(t, fmt.Sprint(err), path+" has the data of a node")
+		assert.Contains(t, fmt.Sprint(err), path+" contains a node's data")
 	}
 }
 

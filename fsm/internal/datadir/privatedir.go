@@ -65,16 +65,16 @@ func ensurePrivateDir(path string) error {
 // private. It advises a new directory only if that leaves no data behind.
 func adviseDir(path string, entries []fs.DirEntry, isData bool) string {
 	if isData {
-		return fmt.Sprintf("the directory has the data of a node, so keep it: run the node as its owner, "+
+		return fmt.Sprintf("the directory contains a node's data, so keep it: run the node as its owner, "+
 			"or give it to this user with chown -R %d %s", os.Geteuid(), path)
 	}
 
 	for _, e := range entries {
 		inside := filepath.Join(path, e.Name())
 		if _, err := os.Stat(filepath.Join(inside, identityFile)); err == nil {
-			return inside + " has the data of a node, so use that directory if it belongs to this node"
+			return inside + " contains a node's data, so use that directory if it belongs to this node"
 		} else if e.IsDir() && errors.Is(err, fs.ErrPermission) {
-			return inside + " may have the data of a node, but this user cannot read it; check that first"
+			return inside + " may contain a node's data, but this user cannot read it; check that first"
 		}
 	}
 	return "use a new directory inside it, which the node creates"

@@ -50,6 +50,7 @@ func CheckNoReplacement(dir string) error {
 		step += fmt.Sprintf("; if %s had data before the command and is missing, "+
 			"first give that name to the newest %s-*", dir, dir+AsideSuffix)
 	}
-	return fmt.Errorf("%s: %w: a restore or a recovery is not finished; wait for its end or, if it was interrupted, %s",
+	return fmt.Errorf("%s: %w: a restore or a recovery is not finished; "+
+		"wait for it to finish or, if it was interrupted, %s",
 		dir+ReplacementSuffix, fs.ErrExist, step)
 }

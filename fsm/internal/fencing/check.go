@@ -36,7 +36,7 @@ const (
 var (
 	errOtherCluster = fmt.Errorf("%w: the bucket belongs to another cluster; ask an operator", chaterr.ErrNoBucket)
 	errOtherBucket  = fmt.Errorf("%w: this node does not see the bucket of its cluster", chaterr.ErrBucketUnavailable)
-	errNoLease      = fmt.Errorf("%w: the cluster waits for the lease of its bucket; retry in a minute",
+	errNoLease      = fmt.Errorf("%w: the cluster is waiting for the lease of its bucket; retry in a minute",
 		chaterr.ErrBucketUnavailable)
 )
 
@@ -324,11 +324,11 @@ func (b *Bucket) updateReplacement(ctx context.Context, clusterID string, l Leas
 	case l.replaces(clusterID):
 		found = new(finding.Critical(cluster.ClusterReplaced, id,
 			fmt.Sprintf("cluster %q has replaced this cluster and taken its bucket, so %s rejects clients", l.Cluster, id),
-			"stop the nodes of this cluster, and keep their data directories, which may have newer messages; "+
+			"stop the nodes of this cluster, and keep their data directories, which may contain newer messages; "+
 				"to continue with this cluster instead, stop the other one, and run take-bucket"))
 	case b.leaseState.isOutdated:
 		found = new(finding.Critical(cluster.ClusterReplaced, id,
-			fmt.Sprintf("the backup in the bucket has changes that the data directory of %s lacks, so that directory "+
+			fmt.Sprintf("the backup in the bucket contains changes that the data directory of %s lacks, so that directory "+
 				"is an old copy, and %s rejects clients", id, id),
 			"stop the node, and start it with the newest directory; if that is lost, move this one away, and restore "+
 				"the backup with --restore, or Options.Restore in Go; to drop the newer changes instead, run take-bucket; "+
@@ -426,13 +426,13 @@ func (b *Bucket) explain(o observation) (*cluster.Finding, error) {
 		return found, errNoLease
 	case waits && o.mayTakeOver() && b.options.Replica.Leading():
 		return new(finding.Warning(cluster.BucketOfOtherCluster, id,
-			fmt.Sprintf("%s cannot tell whether the last owner of the bucket still runs, "+
-				"so files and the backup wait for the end of its lease", id),
+			fmt.Sprintf("%s cannot tell whether the last owner of the bucket is still running, "+
+				"so files and the backup wait for its lease to expire", id),
 			fmt.Sprintf("wait for %v", LeaseTime))), errNoLease
 	case waits:
 		return nil, errNoLease
 	case !l.exists() && o.isNew() && o.generation == "":
-		return owned("has the files or the backup of another cluster"), errOtherCluster
+		return owned("contains the files or the backup of another cluster"), errOtherCluster
 	case !l.exists():
 		return differs("it has no lease, so it is new, emptied or not mounted"), errOtherBucket
 	case !isOwn:

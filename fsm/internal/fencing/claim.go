@@ -49,7 +49,7 @@ func (b *Bucket) CheckNoOwner(ctx context.Context) error {
 		return fmt.Errorf("cannot read whether the bucket belongs to a cluster: %.500w", Cause(err))
 	}
 
-	owner := "has the files or the backup of a cluster"
+	owner := "contains the files or the backup of a cluster"
 	if l.exists() {
 		owner = fmt.Sprintf("belongs to cluster %q", l.Cluster)
 	} else if !hasBackup && !hasFiles {

@@ -14,6 +14,6 @@ func (b *Bucket) VersionFindings() []cluster.Finding {
 	}
 	return []cluster.Finding{finding.Warning(cluster.BucketKeepsVersions, b.options.NodeID,
 		"the bucket has versioning, so deleted files and expired backups stay in it, "+
-			"and the object owner gains a version every 15 seconds",
+			"and the object named owner gains a version every 15 seconds",
 		"suspend versioning, and add a lifecycle rule that expires only noncurrent versions and delete markers")}
 }

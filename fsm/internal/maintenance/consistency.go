@@ -160,14 +160,14 @@ func (c *ConsistencyCheck) Findings() (findings []cluster.Finding) {
 	// A later leader may have verified the state meanwhile.
 	if index := c.disputedAt.Load(); index > own.Verified {
 		findings = append(findings, finding.Critical(cluster.StatesDiffer, "",
-			fmt.Sprintf("the states of the voters differ at log entry %d, and no majority has the same state", index),
+			fmt.Sprintf("the voters' states differ at log entry %d, and no majority has the same state", index),
 			"write a backup of each node, and report this bug"))
 	}
 	if own.Quarantined > 0 {
 		findings = append(findings, finding.Warning(cluster.CommandOmitted, "",
 			fmt.Sprintf("%d commands caused a panic and were skipped, the last one in log entry %d",
 				own.Quarantined, own.QuarantinedAt),
-			"report this bug with the log of that time"))
+			"report this bug with the logs from that time"))
 	}
 	return findings
 }

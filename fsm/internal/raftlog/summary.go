@@ -121,7 +121,7 @@ func (c contents) checkPromised(promised contents) error {
 
 	for _, k := range summarizedKeys {
 		if isOutdated(c.Values[k], promised.Values[k]) {
-			return fmt.Errorf("%s: raft's %s is an older one than it was: %w", boltFile, k, chaterr.ErrCorrupt)
+			return fmt.Errorf("%s: raft's %s is older than it was before: %w", boltFile, k, chaterr.ErrCorrupt)
 		}
 	}
 	return nil

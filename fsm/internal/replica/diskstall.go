@@ -42,14 +42,14 @@ func (r *Replica) DiskFindings() []cluster.Finding {
 
 	path := r.options.Dir.Path()
 	advice := fmt.Sprintf("check the volume of %s, and whether the process has free file descriptors; "+
-		"the node continues by itself when the operation ends", path)
+		"the node resumes automatically when the operation completes", path)
 	if diskfs.LacksSpace(stall) {
-		advice = fmt.Sprintf("enlarge the volume of %s, or free space there, but delete nothing in that directory; "+
-			"the node then continues by itself", path)
+		advice = fmt.Sprintf("enlarge the volume of %s, or free space there, "+
+			"but do not delete anything in that directory; the node then resumes automatically", path)
 	}
 
 	id := r.options.NodeID
-	text := fmt.Sprintf("%s sends its clients away: %v", id, stall)
+	text := fmt.Sprintf("%s is turning its clients away: %v", id, stall)
 	return []cluster.Finding{finding.Critical(cluster.DiskHangs, id, text, advice)}
 }
 

@@ -206,7 +206,7 @@ func (r *Replica) changeServers(planned uint64, change func(*raftRun) raft.Index
 	defer func() { <-r.serverChange }()
 	if _, version, err := r.Servers(); err != nil || version != planned {
 		return errors.Join(err,
-			fmt.Errorf("%w: the servers of the cluster have changed meanwhile", chaterr.ErrNoLeader))
+			fmt.Errorf("%w: the cluster's servers have changed in the meantime", chaterr.ErrNoLeader))
 	}
 
 	run := r.raft.Load()

@@ -122,7 +122,7 @@ func (c *Catalog) readAll(ctx context.Context) error {
 	c.isPartial = false
 
 	if len(c.Clusters) == 0 {
-		return fmt.Errorf("%w: the bucket has no continuous backup; check its address, "+
+		return fmt.Errorf("%w: the bucket does not contain a continuous backup; check its address, "+
 			"and that the cluster had a backup window", chaterr.ErrTimeNotInBackup)
 	}
 	if c.Owner == "" {
@@ -272,7 +272,7 @@ func (c *Catalog) Warnings(h *History, lastEntry uint64, timeMS int64) (texts []
 	}
 	if slices.ContainsFunc(h.Log, isBackdated) {
 		texts = append(texts, "the clock of the cluster has gone back, so later changes with earlier times "+
-			"are missing; the newest state has them")
+			"are missing; the newest state contains them")
 	}
 	return texts
 }

@@ -109,8 +109,8 @@ func (r *Restorer) awaitLease(ctx context.Context, report func(string)) error {
 
 	waiting := func(left time.Duration) {
 		seconds := (left + reportInterval - 1).Truncate(reportInterval).Seconds()
-		report(fmt.Sprintf("waiting up to %.0f s for the lease of the bucket to end, "+
-			"because its cluster may still run; then this node restores the backup", max(seconds, 1)))
+		report(fmt.Sprintf("waiting up to %.0f s for the lease of the bucket to expire, "+
+			"because its cluster may still be running; then this node restores the backup", max(seconds, 1)))
 	}
 	for {
 		r.ended, err = r.awaitTurn(ctx, waiting, report)
@@ -138,7 +138,7 @@ func (r *Restorer) awaitTurn(ctx context.Context, waiting func(time.Duration), r
 			return ended, err
 		}
 
-		report(fmt.Sprintf("the lease of the bucket has ended; this node has waited so long that it may be a preview, "+
+		report(fmt.Sprintf("the lease of the bucket has expired; this node has waited so long that it may be a preview, "+
 			"so it restores the backup only if no newer node does within %.0f s", headStart.Seconds()))
 		switch changed, err := watchLease(ctx, b, ended, headStart); {
 		case err != nil:
@@ -178,7 +178,7 @@ func (r *Restorer) checkCurrent(ctx context.Context, c *Catalog) error {
 		return c.End.Explain()
 	}
 	if h.ClusterID != r.ended.Cluster {
-		return fmt.Errorf("%w: cluster %q ran until %s, but has left no backup",
+		return fmt.Errorf("%w: cluster %q ran until %s, but left no backup",
 			chaterr.ErrTimeNotInBackup, r.ended.Cluster, FormatTime(r.ended.Time))
 	}
 

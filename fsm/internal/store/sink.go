@@ -150,7 +150,7 @@ func (k *sink) receive(r io.Reader) error {
 	}
 
 	if m.Index != k.manifest.Index || m.Term != k.manifest.Term {
-		return fmt.Errorf("%w: the stream has the snapshot of entry %d in term %d, not that of entry %d in term %d",
+		return fmt.Errorf("%w: the stream contains the snapshot of entry %d in term %d, not that of entry %d in term %d",
 			chaterr.ErrCorrupt, m.Index, m.Term, k.manifest.Index, k.manifest.Term)
 	}
 	// The state must be verified before the snapshot is durable: the function

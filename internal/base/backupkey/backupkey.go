@@ -87,9 +87,9 @@ func New(current []byte, old [][]byte) (r Ring, err error) {
 			}
 			r.keys = append(r.keys, k)
 		case i == 0:
-			return Ring{}, fmt.Errorf("BackupKey has %d bytes: want at least %d random bytes", len(secret), minKeySize)
+			return Ring{}, fmt.Errorf("BackupKey is %d bytes long: want at least %d random bytes", len(secret), minKeySize)
 		default:
-			return Ring{}, fmt.Errorf("OldBackupKeys has a key of %d bytes: want a former BackupKey, %q, "+
+			return Ring{}, fmt.Errorf("OldBackupKeys contains a key of %d bytes: want a former BackupKey, %q, "+
 				"or %q and a fingerprint", len(secret), None, lostPrefix)
 		}
 	}

@@ -76,7 +76,7 @@ var (
 
 	// ErrLoginTooOld means that a change by an operator needs a more recent
 	// login. Log in again, and retry the call.
-	ErrLoginTooOld = errors.New("changes by operators need a login within the last hour; log in again")
+	ErrLoginTooOld = errors.New("operators must have logged in within the last hour to make changes; log in again")
 
 	// ErrBadCredentials means that the account does not exist, or that the
 	// password is wrong. Ask the user for the name and the password again.
@@ -88,7 +88,7 @@ var (
 
 	// ErrTLSRequired means that the call contains a password or a token, which
 	// others could read on this connection. Connect with TLS.
-	ErrTLSRequired = errors.New("passwords and tokens need a connection with TLS")
+	ErrTLSRequired = errors.New("passwords and tokens require a TLS connection")
 
 	// ErrHostAccounts means that the application authenticates the callers, so
 	// users can neither register nor use a password. Use the credentials of the
@@ -110,7 +110,7 @@ var (
 
 	// ErrPasswordChanged means that a concurrent call has changed the password.
 	// Start again with the new password.
-	ErrPasswordChanged = errors.New("the password was changed meanwhile")
+	ErrPasswordChanged = errors.New("the password was changed in the meantime")
 
 	// ErrNoSuchUser means that no user has the name.
 	ErrNoSuchUser = errors.New("no such user")
@@ -148,7 +148,7 @@ var (
 
 	// ErrSlowDown means that the room has a slow mode, and that the caller has
 	// just sent a message. Retry after the delay in the [DelayError].
-	ErrSlowDown = errors.New("the room has a slow mode; wait before you send another message")
+	ErrSlowDown = errors.New("the room is in slow mode; wait before you send another message")
 
 	// ErrDirectRoom means that the call does not apply to a direct room. Direct
 	// rooms have no roles, names or rules, and users cannot delete them.
@@ -211,7 +211,7 @@ var (
 
 	// ErrNoSuchFile means that the file does not exist, or that the caller may
 	// not read or use it. Upload the file again, or give up.
-	ErrNoSuchFile = errors.New("no such file; it may be deleted, expired, or that of another user")
+	ErrNoSuchFile = errors.New("no such file; it may be deleted, expired, or belong to another user")
 
 	// ErrFileTooLarge means that a file is larger than the settings of the
 	// cluster allow. Send a smaller file.
@@ -265,7 +265,7 @@ var (
 
 	// ErrTimeNotInBackup means that the continuous backup cannot restore a
 	// time. Choose one of the times that the error names.
-	ErrTimeNotInBackup = errors.New("the backup does not have that time")
+	ErrTimeNotInBackup = errors.New("the backup does not cover that time")
 
 	// ErrBackupKey means that the key of a backup is missing or wrong. Keep the
 	// backup, and use the key whose fingerprint the error names.
@@ -319,7 +319,7 @@ type ClusterError struct {
 }
 
 func (e *ClusterError) Error() string {
-	return fmt.Sprintf("%v: the call expects another cluster than %q, which a restore may have started; "+
+	return fmt.Sprintf("%v: the call expects a cluster other than %q, which a restore may have started; "+
 		"read the messages again, because their numbers may have changed", ErrOtherCluster, e.ID)
 }
 

@@ -40,8 +40,8 @@ func CheckAddress(option, address string) error {
 		return nil
 	case IsURL(address) && strings.ContainsAny(address, "@?#"):
 		// These parts may contain a password, so the error omits the address.
-		return fmt.Errorf("%s a URL has a user, a query or a fragment: want only the URL of the handler, "+
-			"such as http://n1:8080/chat/; nodes authenticate each other, so exempt its path tunnel from your login",
+		return fmt.Errorf("%s a URL contains a user, a query or a fragment: want only the URL of the handler, "+
+			"such as http://n1:8080/chat/; nodes authenticate each other, so exempt its tunnel path from your login",
 			strings.TrimSuffix(option, ":")+":")
 	}
 	return fmt.Errorf("%s %q: want host:port of the node's gRPC server, or the URL of its handler, "+

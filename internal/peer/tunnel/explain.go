@@ -135,6 +135,6 @@ func explainInterception(err error) error {
 	}
 
 	return connectError{nodeinfo.Rejected, fmt.Sprintf("an interceptor or a proxy rejects the call with %v (%.250s): "+
-		"let calls pass if chat.IsPeerMethod is true, because nodes authenticate each other",
+		"let calls through if chat.IsPeerMethod is true, because nodes authenticate each other",
 		status.Code(err), Explain(err).Text), err}
 }

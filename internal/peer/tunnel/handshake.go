@@ -264,13 +264,13 @@ func (e *Endpoint) verifyPeer(ctx context.Context, node string) error {
 	}
 
 	if len(info.State.VerifiedChains) == 0 {
-		return reject("node %q has shown no certificate that TLS could verify", node)
+		return reject("node %q did not present a certificate that TLS could verify", node)
 	}
 	if err := verifyAuthority(info.State.VerifiedChains[0], e.options.TLS); err != nil {
 		return reject("the certificate of node %q is not from a trusted authority: %v", node, err)
 	}
 	if err := info.State.PeerCertificates[0].VerifyHostname(node); err != nil {
-		return reject("the certificate is not one of node %q: %v", node, err)
+		return reject("the certificate does not belong to node %q: %v", node, err)
 	}
 	return nil
 }

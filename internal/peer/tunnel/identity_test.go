@@ -102,15 +102,15 @@ func TestIdentity_TLS(t *testing.T) {
 		"any node":                       {nil, "", GossipStream, false, ""},
 		"a seed":                         {func(a, _ *Options, _ *tls.Config) { a.ClusterID = func() string { return "" } }, "", GossipStream, false, ""},
 		"certificate with several names": {func(a, _ *Options, _ *tls.Config) { a.TLS.Certificates = ours.issue(t, "x", "a") }, "b", RaftBulk, false, ""},
-		"certificate of another node":    {func(a, _ *Options, _ *tls.Config) { a.TLS.Certificates = ours.issue(t, "c") }, "b", RaftControl, true, `the certificate is not one of node "a"`},
-		"certificate of a user":          {func(a, _ *Options, _ *tls.Config) { a.TLS.Certificates = ours.issue(t, "alice@example.com") }, "b", Call, true, `the certificate is not one of node "a"`},
-		"certificate without a name":     {func(a, _ *Options, _ *tls.Config) { a.TLS.Certificates = ours.issue(t) }, "b", Call, true, `the certificate is not one of node "a"`},
-		"no certificate":                 {func(a, _ *Options, _ *tls.Config) { a.TLS.Certificates = nil }, "b", Call, true, `node "a" has shown no certificate`},
-		"no certificate, gossip":         {func(a, _ *Options, _ *tls.Config) { a.TLS.Certificates = nil }, "", GossipStream, true, `node "a" has shown no certificate`},
+		"certificate of another node":    {func(a, _ *Options, _ *tls.Config) { a.TLS.Certificates = ours.issue(t, "c") }, "b", RaftControl, true, `the certificate does not belong to node "a"`},
+		"certificate of a user":          {func(a, _ *Options, _ *tls.Config) { a.TLS.Certificates = ours.issue(t, "alice@example.com") }, "b", Call, true, `the certificate does not belong to node "a"`},
+		"certificate without a name":     {func(a, _ *Options, _ *tls.Config) { a.TLS.Certificates = ours.issue(t) }, "b", Call, true, `the certificate does not belong to node "a"`},
+		"no certificate":                 {func(a, _ *Options, _ *tls.Config) { a.TLS.Certificates = nil }, "b", Call, true, `node "a" did not present a certificate`},
+		"no certificate, gossip":         {func(a, _ *Options, _ *tls.Config) { a.TLS.Certificates = nil }, "", GossipStream, true, `node "a" did not present a certificate`},
 		"unverified certificate": {func(a, _ *Options, host *tls.Config) {
 			a.TLS.Certificates = other.issue(t, "a")
 			host.ClientAuth = tls.RequireAnyClientCert
-		}, "b", Call, true, `node "a" has shown no certificate that TLS could verify`},
+		}, "b", Call, true, `node "a" did not present a certificate that TLS could verify`},
 		"authority for the clients of the host": {func(a, _ *Options, host *tls.Config) {
 			a.TLS.Certificates = other.issue(t, "a")
 			host.ClientCAs = other.pool
@@ -118,11 +118,11 @@ func TestIdentity_TLS(t *testing.T) {
 		"authorities of the system":        {func(_, b *Options, _ *tls.Config) { b.TLS.RootCAs = nil }, "b", Call, true, "no authorities are configured"},
 		"certificate of another authority": {func(a, _ *Options, _ *tls.Config) { a.TLS.Certificates = other.issue(t, "a") }, "b", Call, false, "Unavailable"},
 		"the host is another node": {func(_, _ *Options, host *tls.Config) { host.Certificates = ours.issue(t, "host", "c") },
-			"b", Call, false, `the certificate is not one of node "b"`},
+			"b", Call, false, `the certificate does not belong to node "b"`},
 		"the seed is another node": {func(_, _ *Options, host *tls.Config) { host.Certificates = ours.issue(t, "host", "c") },
-			"", GossipStream, false, `the certificate is not one of node "b"`},
+			"", GossipStream, false, `the certificate does not belong to node "b"`},
 		"host with another authority":        {func(_, _ *Options, host *tls.Config) { host.Certificates = other.issue(t, "host", "b") }, "b", Call, false, "x509: "},
-		"unverified certificate of the host": {func(a, _ *Options, _ *tls.Config) { a.TLS.InsecureSkipVerify = true }, "b", Call, false, `node "b" has shown no certificate that TLS could verify`},
+		"unverified certificate of the host": {func(a, _ *Options, _ *tls.Config) { a.TLS.InsecureSkipVerify = true }, "b", Call, false, `node "b" did not present a certificate that TLS could verify`},
 		"another cluster":                    {func(a, _ *Options, _ *tls.Config) { a.ClusterID = func() string { return "other" } }, "b", Call, true, `belongs to cluster "c"`},
 		"a secret on one side":               {func(a, _ *Options, _ *tls.Config) { a.Secret = testOptions("a", nil).Secret }, "b", Call, true, "secrets differ"},
 		"a secret and no certificate": {func(a, b *Options, _ *tls.Config) {

@@ -34,7 +34,7 @@ const (
 )
 
 var (
-	errUnknownConn = errors.New("the other node has restarted, or has given the transfer up")
+	errUnknownConn = errors.New("the other node has restarted, or has abandoned the transfer")
 	errNotResumed  = errors.New("the other node has not opened another tunnel")
 )
 

@@ -35,7 +35,7 @@ const (
 var (
 	// errFrameChanged ends a tunnel on which a frame was changed, inserted,
 	// replayed or omitted.
-	errFrameChanged = errors.New("a frame was changed on the way; " +
+	errFrameChanged = errors.New("a frame was modified in transit; " +
 		"check the network, and which process listens on the node's address")
 
 	errWrongKey   = errors.New("the other node does not know the cluster secret")

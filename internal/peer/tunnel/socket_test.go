@@ -170,10 +170,10 @@ func TestSocket_Identity(t *testing.T) {
 		"a single node": {func(a, b *Options) {
 			a.Secret, b.Secret = nil, nil
 			b.TLS = nil
-		}, "accepts no other nodes"},
+		}, "does not accept other nodes"},
 		"certificate":       {only(ours.issue(t, "a")), ""},
 		"no certificate":    {only(nil), "set ClientAuth and ClientCAs"},
-		"another node":      {only(ours.issue(t, "c")), `not one of node "a"`},
+		"another node":      {only(ours.issue(t, "c")), `does not belong to node "a"`},
 		"another authority": {only(other.issue(t, "a")), "the client certificate is not from a trusted authority"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -225,11 +225,11 @@ func TestSocket_WrongAddress(t *testing.T) {
 		"401":               {respond(401), socketURL, "demands a login"},
 		"403":               {respond(403), socketURL, "demands a login"},
 		"redirect":          {respond(302), socketURL, `redirect to "/login"`},
-		"rate limit":        {respond(429), socketURL, "let WebSockets pass"},
+		"rate limit":        {respond(429), socketURL, "let WebSockets through"},
 		"bad gateway":       {respond(502), socketURL, "a proxy cannot reach the node"},
-		"no Upgrade":        {drop("Upgrade"), socketURL, "headers Upgrade and Connection"},
-		"no Connection":     {drop("Connection"), socketURL, "headers Upgrade and Connection"},
-		"no token":          {drop(tokenHeader), socketURL, "pass on their header"},
+		"no Upgrade":        {drop("Upgrade"), socketURL, "Upgrade and Connection headers"},
+		"no Connection":     {drop("Connection"), socketURL, "Upgrade and Connection headers"},
+		"no token":          {drop(tokenHeader), socketURL, "forward their header"},
 		"no Hijack":         {timeout, socketURL, "http.TimeoutHandler"},
 		"http for https":    {socketSetup{tls: serverTLS}, socketURL, "with https://"},
 		"https for http":    {socketSetup{}, socketTLSURL, "with http://"},

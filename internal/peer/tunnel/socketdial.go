@@ -104,7 +104,7 @@ func (e *Endpoint) startTLS(ctx context.Context, conn net.Conn, host string) (*t
 	tlsConn := tls.Client(conn, connlimit.MarkAsNode(config))
 	err := tlsConn.HandshakeContext(ctx)
 	if errors.As(err, new(tls.RecordHeaderError)) {
-		return nil, connectError{nodeinfo.Rejected, "the server does not use TLS: begin its URL with http://", nil}
+		return nil, connectError{nodeinfo.Rejected, "the server does not use TLS: start its URL with http://", nil}
 	}
 	if errors.As(err, new(x509.UnknownAuthorityError)) {
 		return nil, fmt.Errorf("%w: add the authority of the server to RootCAs of PeerTLS", err)
@@ -123,20 +123,21 @@ func explainResponse(resp *http.Response) error {
 	case reason != "":
 		fix = printable(reason)
 	case wantsTLS(resp):
-		fix = "the server uses TLS: begin its URL with https://"
+		fix = "the server uses TLS: start its URL with https://"
 	case code == http.StatusUnauthorized || code == http.StatusForbidden:
-		fix = "a middleware or a proxy demands a login: let this path pass, because nodes authenticate each other"
+		fix = "a middleware or a proxy demands a login: let this path through, because nodes authenticate each other"
 	case code/100 == 3:
 		target, _, _ := strings.Cut(resp.Header.Get("Location"), "?")
 		fix = fmt.Sprintf("nodes do not follow the redirect to %.80q: "+
-			"if it leads to a login, let this path pass; otherwise correct the URL", target)
+			"if it leads to a login, let this path through; otherwise correct the URL", target)
 	case code < 300 || code == http.StatusNotFound || code == http.StatusMethodNotAllowed:
 		fix = "this is not the handler of a node: end the URL with the prefix of Node.Handler, " +
-			"and let this path pass any login; a proxy may also lack the route until its node has started"
+			"and exempt this path from any login; a proxy may also lack the route until its node has started"
 	case code >= http.StatusBadGateway:
-		fix = "a proxy cannot reach the node: check that the node runs, and route this path also while it is not ready"
+		fix = "a proxy cannot reach the node: check that the node is running, " +
+			"and route this path even while it is not ready"
 	default:
-		fix = "a middleware or a proxy rejects the request: let WebSockets pass on this path"
+		fix = "a middleware or a proxy rejects the request: let WebSockets through on this path"
 	}
 
 	kind := nodeinfo.Rejected

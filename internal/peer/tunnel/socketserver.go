@@ -47,7 +47,7 @@ func (e *Endpoint) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 
 	if r.Header.Get(tokenHeader) == "" { // a web page cannot set this header
-		reject(http.StatusBadRequest, "this path is only for nodes; a proxy must pass on their header "+tokenHeader)
+		reject(http.StatusBadRequest, "this path is only for nodes; a proxy must forward their header "+tokenHeader)
 		return
 	}
 	if err := e.checkSocketCaller(r); err != nil {
@@ -64,7 +64,7 @@ func (e *Endpoint) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			"use the host:port in its Advertise, or set Advertise to this URL")
 	case !isUpgrade(r):
 		reject(http.StatusBadRequest, "the request has arrived without its upgrade to a WebSocket: "+
-			"a proxy must pass on the headers Upgrade and Connection over HTTP/1.1")
+			"a proxy must forward the Upgrade and Connection headers over HTTP/1.1")
 	case e.ctx.Err() != nil:
 		reject(http.StatusServiceUnavailable, "the node is closed")
 	default:
@@ -91,8 +91,8 @@ func (e *Endpoint) checkSocketCaller(r *http.Request) error {
 	}
 
 	if r.TLS == nil || len(r.TLS.VerifiedChains) == 0 {
-		return errors.New("the node has no cluster secret, and its HTTP server has verified no client certificate: " +
-			"set ClientAuth and ClientCAs of that server, or use a cluster secret if a proxy ends TLS")
+		return errors.New("the node has no cluster secret, and its HTTP server did not verify a client certificate: " +
+			"set ClientAuth and ClientCAs of that server, or use a cluster secret if a proxy terminates TLS")
 	}
 	if err := verifyAuthority(r.TLS.VerifiedChains[0], e.options.TLS); err != nil {
 		return fmt.Errorf("the client certificate is not from a trusted authority: %w", err)
@@ -112,7 +112,7 @@ func isUpgrade(r *http.Request) bool {
 func (e *Endpoint) upgrade(w http.ResponseWriter, r *http.Request) {
 	// The upgrader writes its own response if Hijack fails.
 	w.Header().Set(errorHeader, "a middleware such as http.TimeoutHandler blocks WebSockets: "+
-		"let this path bypass it, or give its ResponseWriter a method Unwrap")
+		"let this path bypass it, or give its ResponseWriter an Unwrap method")
 	conn, buffers, _, err := ws.HTTPUpgrader{
 		Timeout:  handshakeTimeout,
 		Protocol: func(p string) bool { return p == socketProtocol },

@@ -298,7 +298,7 @@ func (e *Endpoint) Tunnel(stream grpc.BidiStreamingServer[peerpb.TunnelRequest, 
 // checkAcceptsNodes returns an error if this node cannot authenticate anybody.
 func (e *Endpoint) checkAcceptsNodes() error {
 	if len(e.options.Secret) == 0 && e.options.TLS == nil {
-		return status.Errorf(codes.PermissionDenied, "node %q accepts no other nodes: "+
+		return status.Errorf(codes.PermissionDenied, "node %q does not accept other nodes: "+
 			"it has neither a cluster secret nor TLS; give all nodes the same secret", e.options.ID)
 	}
 	return nil

@@ -304,12 +304,12 @@ func TestTunnel_Rejects(t *testing.T) {
 		"gossip from a node without a cluster": {func(a, _ *Options) { a.ClusterID = none }, GossipPackets, "b", ""},
 		"calls from a node without a cluster":  {func(a, _ *Options) { a.ClusterID = none }, Call, "b", ""},
 		"the caller has the same ID":           {func(a, _ *Options) { a.ID = "b" }, Call, "b", `node "b" cannot accept a caller with the ID "b"`},
-		"neither secret nor TLS":               {func(a, b *Options) { a.Secret, b.Secret = nil, nil }, Call, "b", `node "b" accepts no other nodes`},
-		"neither secret nor TLS on one side":   {func(_, b *Options) { b.Secret = nil }, Call, "b", `node "b" accepts no other nodes`},
+		"neither secret nor TLS":               {func(a, b *Options) { a.Secret, b.Secret = nil, nil }, Call, "b", `node "b" does not accept other nodes`},
+		"neither secret nor TLS on one side":   {func(_, b *Options) { b.Secret = nil }, Call, "b", `node "b" does not accept other nodes`},
 		"TLS that ends at a proxy": {func(a, b *Options) {
 			a.Secret, b.Secret = nil, nil
 			b.TLS = &tls.Config{}
-		}, Call, "b", `node "a" has shown no certificate`},
+		}, Call, "b", `node "a" did not present a certificate`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

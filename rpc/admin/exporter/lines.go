@@ -65,7 +65,7 @@ func (e *exporter) writeRecord(ctx context.Context, record *adminpb.ExportedReco
 	case *adminpb.ExportedRecord_Membership:
 		return e.writeMember(r.Membership)
 	default:
-		return errors.New("the cluster has a newer version, whose export this program does not know; upgrade it")
+		return errors.New("the cluster runs a newer version, whose export format this program does not support; upgrade it")
 	}
 }
 

@@ -54,7 +54,8 @@ func requireMissing(name string) error {
 	_, err := os.Lstat(name)
 	switch {
 	case err == nil:
-		return fmt.Errorf("%s: %w; an export overwrites nothing, so choose another name, or delete it", name, fs.ErrExist)
+		return fmt.Errorf("%s: %w; an export never overwrites anything, so choose another name, or delete it",
+			name, fs.ErrExist)
 	case errors.Is(err, fs.ErrNotExist):
 		return nil
 	default:

@@ -79,11 +79,11 @@ func (im *importer) checkFile(f localFile) (note string) {
 	case f.path == "":
 		return fmt.Sprintf("a URI names a file of a cluster; put the file into %s, and name it instead", im.dirName)
 	case im.dir == nil:
-		return fmt.Sprintf("the line has a file, but the directory %s is missing; copy it too", im.dirName)
+		return fmt.Sprintf("the line refers to a file, but the directory %s is missing; copy it too", im.dirName)
 	case max(len(f.name), len(f.mediaType)) > maxLabelBytes:
-		return fmt.Sprintf("the name or the media type of a file has more than %d bytes; shorten it", maxLabelBytes)
+		return fmt.Sprintf("the name or the media type of a file is longer than %d bytes; shorten it", maxLabelBytes)
 	case !im.settings.StoresFiles:
-		return "the line has a file, but the cluster stores no files; give its nodes a bucket"
+		return "the line refers to a file, but the cluster stores no files; give its nodes a bucket"
 	}
 
 	info, err := im.dir.Stat(f.path)
@@ -93,7 +93,7 @@ func (im *importer) checkFile(f localFile) (note string) {
 	case err != nil, !info.Mode().IsRegular():
 		return fmt.Sprintf("a file is not a regular file inside %s; correct its name", im.dirName)
 	case info.Size() > maxBytes:
-		return fmt.Sprintf("a file has more than the cluster's limit of %d bytes; raise max_file_bytes in its settings", maxBytes)
+		return fmt.Sprintf("a file exceeds the cluster's limit of %d bytes; raise max_file_bytes in its settings", maxBytes)
 	}
 
 	hash, image, err := im.examine(f)
@@ -101,10 +101,10 @@ func (im *importer) checkFile(f localFile) (note string) {
 	case err != nil:
 		return fmt.Sprintf("a file in %s cannot be read; check its permissions", im.dirName)
 	case f.sha256 != "" && !strings.EqualFold(f.sha256, hash):
-		return "a file does not have the sha256 of its line; copy the file again"
+		return "a file does not match the sha256 in its line; copy the file again"
 	case f.isPreview && !isSmallImage(image, info.Size()):
-		return fmt.Sprintf("an avatar or a thumbnail is not a PNG, JPEG, GIF or WebP image of at most 5 MiB and %[1]d by %[1]d pixels; "+
-			"convert the file, or make it smaller", maxPreviewSide)
+		return fmt.Sprintf("an avatar or a thumbnail is not a PNG, JPEG, GIF or WebP image "+
+			"of at most 5 MiB and %[1]d by %[1]d pixels; convert the file, or make it smaller", maxPreviewSide)
 	}
 	return ""
 }
@@ -178,7 +178,7 @@ func (im *importer) upload(ctx context.Context, f localFile) (uri string, err er
 		return "", err
 	}
 	if f.sha256 != "" && !strings.EqualFold(f.sha256, hex.EncodeToString(stored.Sha256)) {
-		return "", errors.New("the file has changed during the import, and no longer has the sha256 of its line")
+		return "", errors.New("the file changed during the import, and no longer matches the sha256 in its line")
 	}
 	return stored.Uri, nil
 }

@@ -376,8 +376,8 @@ func (im *importer) addMessage(r record) {
 		}
 		namesEarlier := f.id != r.message.Id && im.checker.has(r.room, f.id)
 		if !namesEarlier {
-			im.addNote(r.place, cleaned, f.name+" names no earlier message in this file, "+
-				"and is omitted unless the room has that message; add it to the file, or correct the ID")
+			im.addNote(r.place, cleaned, f.name+" does not refer to an earlier message in this file, "+
+				"and is omitted unless the room contains that message; add it to the file, or correct the ID")
 		}
 	}
 

@@ -241,11 +241,11 @@ func TestImport_BadFile(t *testing.T) {
 
 	long := strings.Repeat("x", 2*maxRecordBytes)
 	for _, tt := range []struct{ content, want string }{
-		{"\n" + long, "line 2 has more than 1 MiB"},
+		{"\n" + long, "line 2 is longer than 1 MiB"},
 		{pack(t, "channels.json", "[]")[:100], "truncated"},
 		{pack(t, "a/channels.json", "[]", "b/channels.json", "[]"), "several"},
 		{pack(t, "channels.json", `[{"id":"C","name":"a"}]`, "groups.json", `[{"id":"G","name":"a"}]`), "same name"},
-		{pack(t, "other.json", "[]"), "no channels.json"},
+		{pack(t, "other.json", "[]"), "does not contain channels.json"},
 		{pack(t, "channels.json", "[{},\n{"), `"channels.json" line 2 is corrupt`},
 		{pack(t, "channels.json", "[]", "users.json", `["`+long+`"]`), "too large"},
 		{claim(1<<40, "channels.json"), "expands to more"},

@@ -90,13 +90,13 @@ func readLines(r io.Reader, yield func(record) error) error {
 	}
 
 	if errors.Is(lines.Err(), bufio.ErrTooLong) {
-		return fmt.Errorf("line %d has more than 1 MiB; write each message on a line of its own", number)
+		return fmt.Errorf("line %d is longer than 1 MiB; write each message on a line of its own", number)
 	}
 	return lines.Err()
 }
 
 // errIsMark is the result of parseLine for the first or last line of an export.
-var errIsMark = errors.New("the line has no record")
+var errIsMark = errors.New("the line does not contain a record")
 
 func parseLine(text []byte) (rec record, err error) {
 	var l migration.Line
@@ -105,9 +105,9 @@ func parseLine(text []byte) (rec record, err error) {
 	var wrongType *json.UnmarshalTypeError
 	switch err := d.Decode(&l); {
 	case errors.Is(err, io.ErrUnexpectedEOF):
-		return rec, errors.New("the JSON is cut short; copy the file again, or write each object on one line")
+		return rec, errors.New("the JSON is truncated; copy the file again, or write each object on one line")
 	case errors.As(err, &wrongType) && wrongType.Field != "":
-		return rec, fmt.Errorf("%s has a JSON %s; write a %s", fieldName(wrongType), wrongType.Value, jsonKind(wrongType))
+		return rec, fmt.Errorf("%s is a JSON %s; write a %s", fieldName(wrongType), wrongType.Value, jsonKind(wrongType))
 	case err != nil:
 		return rec, fmt.Errorf("%.100s; correct the line", strings.TrimPrefix(err.Error(), "json: "))
 	case d.InputOffset() < int64(len(text)):

@@ -116,7 +116,7 @@ func openInput(f *os.File, findLabels labelFinder) (input, error) {
 		return input{}, err
 	}
 	if !info.Mode().IsRegular() {
-		return input{}, errors.New("not a regular file; name a ZIP archive of Slack, or a file with lines of JSON")
+		return input{}, errors.New("not a regular file; name a ZIP archive from Slack, or a JSON Lines file")
 	}
 
 	magic := make([]byte, 2)

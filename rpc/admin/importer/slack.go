@@ -72,10 +72,12 @@ func openSlack(r io.ReaderAt, size int64, findLabels labelFinder) (*slackExport,
 	isChannelList := func(f *zip.File) bool { return path.Base(f.Name) == "channels.json" }
 	i := slices.IndexFunc(archive.File, isChannelList)
 	if i < 0 {
-		return nil, errors.New("the ZIP archive has no channels.json; use an export of Slack, or unpack lines of JSON")
+		return nil, errors.New("the ZIP archive does not contain channels.json; " +
+			"use a Slack export, or unpack a JSON Lines file")
 	}
 	if slices.ContainsFunc(archive.File[i+1:], isChannelList) {
-		return nil, errors.New("the ZIP archive has several channels.json; pack and import each export on its own")
+		return nil, errors.New("the ZIP archive contains several channels.json files; " +
+			"pack and import each export on its own")
 	}
 	root, _ := path.Split(archive.File[i].Name)
 
@@ -104,7 +106,7 @@ func openSlack(r io.ReaderAt, size int64, findLabels labelFinder) (*slackExport,
 		e.total += int64(f.UncompressedSize64)
 		if f.UncompressedSize64 > maxEntryBytes || e.total > maxEntryBytes+maxExpansion*size {
 			return nil, fmt.Errorf("%q expands to more than 64 MiB, or the archive to more than %d times its size; "+
-				"check where it comes from, or convert it to lines of JSON", f.Name, maxExpansion)
+				"check where it comes from, or convert it to JSON Lines", f.Name, maxExpansion)
 		}
 	}
 	return e, nil
@@ -283,7 +285,7 @@ func (e *slackExport) describeRoom(list string, c *slackChannel, at place) recor
 		r.note = "the channel is archived or has no members, so nobody can read it as a private room; " +
 			"find it with admin list-rooms, and run admin set-role ROOM NAME owner"
 	case c.IsArchived:
-		r.note = "the channel is archived, but its room takes new messages; change its rules to prevent that"
+		r.note = "the channel is archived, but its room accepts new messages; change its rules to prevent that"
 	}
 	return r
 }

@@ -59,10 +59,10 @@ const (
 func (e *slackExport) convertMessage(text []byte) (rec record) {
 	var s slackMessage
 	if err := json.Unmarshal(text, &s); err != nil || parseSlackTime(s.TS).IsZero() {
-		return record{note: "not a message of Slack with a ts; correct or remove it", kind: rejected}
+		return record{note: "not a Slack message with a ts; correct or remove it", kind: rejected}
 	}
 	if slackNotice.MatchString(s.Subtype) {
-		return record{note: "a notice of Slack, such as that a user has joined", kind: empty}
+		return record{note: "a Slack notice, such as that a user has joined", kind: empty}
 	}
 
 	m := &adminpb.ImportedMessage{

@@ -123,7 +123,7 @@ func (t *term) call(f Func, q Question, a *Answer) error {
 	returned := make(chan error, 1)
 	t.calls.Add(1)
 	go func() {
-		err := errors.New("the bot has called runtime.Goexit")
+		err := errors.New("the bot called runtime.Goexit")
 		defer func() {
 			if p := recover(); p != nil {
 				err = fmt.Errorf("the bot panicked: %v", p)
@@ -145,7 +145,7 @@ func (t *term) call(f Func, q Question, a *Answer) error {
 	case err := <-returned:
 		return err
 	case <-time.After(returnTimeout):
-		t.warn("a bot does not return, although its context has ended", zap.String("room", q.Room.ID))
+		t.warn("a bot has not returned, although its context is done", zap.String("room", q.Room.ID))
 		return context.Cause(a.ctx)
 	}
 }

@@ -120,10 +120,10 @@ func (t *term) add(events []state.SinkEvent) error {
 	defer t.mu.Unlock()
 
 	if t.calls.Load() >= maxCalls {
-		return fmt.Errorf("%d calls of the bot have not returned; end them with their context", maxCalls)
+		return fmt.Errorf("%d calls of the bot have not returned; return when their context is done", maxCalls)
 	}
 	if len(t.conversations) >= maxWaiting {
-		return fmt.Errorf("the bot is too slow: %d rooms wait for it", len(t.conversations))
+		return fmt.Errorf("the bot is too slow: %d rooms are waiting for it", len(t.conversations))
 	}
 
 	defer t.startReady()
@@ -209,7 +209,7 @@ func (t *term) ensureConversation(e *state.SinkEvent, user string) *conversation
 
 	tooManyWait := c.room.unfinished >= maxWaitingInRoom || c.user.unfinished >= maxWaitingOfUser
 	if parent != 0 && tooManyWait {
-		t.warn("a bot has skipped a message, because too many threads of its room or its sender wait",
+		t.warn("a bot has skipped a message, because too many threads of its room or its sender are waiting",
 			zap.Uint64("room", parent), zap.String("user", user))
 		return nil
 	}
@@ -260,7 +260,7 @@ func (t *term) serve(c *conversation, w work) {
 		finished, err = t.answerNext(c, w)
 	}
 	if err != nil && t.checkLeading() == nil {
-		t.warn("a bot begins again at its stored position", zap.Error(err))
+		t.warn("a bot restarts at its stored position", zap.Error(err))
 		t.cancel()
 	}
 

@@ -115,14 +115,14 @@ func (h *handover) await(ctx context.Context) {
 	err := o.Membership.AwaitHandover(ctx)
 	wasSlow := !warning.Stop()
 	if err != nil {
-		err = fmt.Errorf("%w: %w; keep %s, which may have the only copy of the data, "+
+		err = fmt.Errorf("%w: %w; keep %s, which may contain the only copy of the data, "+
 			"and start the node again unless the other nodes are ready",
 			chaterr.ErrHandoverFailed, err, o.Machine.Dir.Path())
 	}
 
 	switch hadFailed := h.record(err); {
 	case err != nil && !hadFailed:
-		o.Logger.Warn("this node stops without a handover of its vote; keep its disk", zap.Error(err))
+		o.Logger.Warn("this node is stopping without handing over its vote; keep its disk", zap.Error(err))
 	case err == nil && (hadFailed || wasSlow):
 		o.Logger.Info("this node no longer waits for a handover of its vote")
 	}

@@ -54,7 +54,7 @@ func checkPassword(field, password, name string) error {
 		return grpcerr.Invalid(field, "is not UTF-8")
 	}
 	if utf8.RuneCountInString(norm.NFC.String(password)) < minPasswordLength {
-		return grpcerr.Invalid(field, "has fewer than %d characters; choose a longer one", minPasswordLength)
+		return grpcerr.Invalid(field, "is shorter than %d characters; choose a longer one", minPasswordLength)
 	}
 
 	fold := func(s string) string { return cases.Fold().String(norm.NFKC.String(strings.TrimSpace(s))) }

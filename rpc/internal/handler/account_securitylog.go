@@ -31,7 +31,7 @@ var (
 	registrationsLimited = securityEvent{"rejected too many registrations", 10}
 	plaintextRejected    = securityEvent{"rejected a password without TLS", 10}
 	unknownToken         = securityEvent{"rejected a token without a session", 10}
-	noOperator           = securityEvent{"rejected a call of a user who is not an operator", 10}
+	noOperator           = securityEvent{"rejected a call from a user who is not an operator", 10}
 	noHostKey            = securityEvent{"rejected a call without a host key", 10}
 	oldOperatorLogin     = securityEvent{"rejected a change by an operator without a recent login", 10}
 )

@@ -47,7 +47,7 @@ func TestSecurityLog(t *testing.T) {
 			"info rejected a login after too many wrong passwords map[account:user-1 address:203.0.113.7]",
 			"omitted:195 sources:201 top_account:user-1 top_address:203.0.113.7 top_count:5]",
 			"info an operator has logged in map[account:user-0 address:198.51.100.1]",
-			"info rejected a call of a user who is not an operator map[account:alice address:198.51.100.2 method:",
+			"info rejected a call from a user who is not an operator map[account:alice address:198.51.100.2 method:",
 		} {
 			if !strings.Contains(text, want) {
 				t.Errorf("no line %q", want)

@@ -65,7 +65,7 @@ func (s *Service) RegisterTrustedAdmin(r grpc.ServiceRegistrar, identify func(co
 	adminpb.RegisterHostServiceServer(w, hostService{Service: s})
 }
 
-var errNoOperator = fmt.Errorf("%w: only operators may do this; ask an operator for the rights", chaterr.ErrNotAllowed)
+var errNoOperator = fmt.Errorf("%w: only operators may do this; ask an operator for permission", chaterr.ErrNotAllowed)
 
 // authorizeOperator is like authenticateCall, but accepts only operators. For a
 // change, the state checks the caller again when it applies the command.

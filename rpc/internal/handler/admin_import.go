@@ -45,7 +45,7 @@ var outcomeNotes = map[state.ImportOutcome]struct {
 	kind adminpb.ImportNoteKind
 	text string
 }{
-	state.ImportWithoutReply: {noteCleaned, "reply_to names no earlier message of the same room or thread, " +
+	state.ImportWithoutReply: {noteCleaned, "reply_to does not refer to an earlier message in the same room or thread, " +
 		"so the message quotes nothing; import both into a new room to keep the quote"},
 	state.ImportWithoutThread: {noteCleaned, "the root of the thread is not an earlier message in the room, " +
 		"so the reply is in the room itself; import both into a new room to keep the thread"},
@@ -61,7 +61,7 @@ var outcomeNotes = map[state.ImportOutcome]struct {
 		"to bring the account back, make a new export, or release its name"},
 	state.ImportSenderReplaced: {noteRejected, "an earlier import has added the message for an account that was deleted " +
 		"since, perhaps with the message; delete the room in this cluster, and import again"},
-	state.ImportNotInRoom: {noteRejected, "the member is none of the two users of the direct room; correct the line"},
+	state.ImportNotInRoom: {noteRejected, "the member is not one of the two users of the direct room; correct the line"},
 }
 
 // importCall is the state of one call of ImportMessages. A request can need
@@ -459,7 +459,7 @@ func (c *importCall) explainTakenName(rejection error) error {
 
 	switch {
 	case len(names) == 0 && c.request.RoomKey != "":
-		return fmt.Errorf("%w: a room that no import has created has the key %q; "+
+		return fmt.Errorf("%w: the key %q belongs to a room that was not created by an import; "+
 			"choose another key, or use its room_id if its members may read the messages", rejection, c.request.RoomKey)
 	case len(names) == 0:
 		return fmt.Errorf("%w: a public room has a name like %q, or had it in the last 30 days; "+

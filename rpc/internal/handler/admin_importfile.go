@@ -22,7 +22,7 @@ import (
 // if the next call does not come.
 
 var errUnknownPart = fmt.Errorf("%w: this node does not expect this part of a file; "+
-	"begin the file again, and send all its parts to one node", chaterr.ErrNoSuchFile)
+	"restart the file, and send all its parts to one node", chaterr.ErrNoSuchFile)
 
 // importUpload is a file of an import that is on its way to the bucket.
 type importUpload struct {

@@ -78,7 +78,7 @@ func (s *Service) authorizeByHook(ctx context.Context, method string, req any) (
 	}
 
 	if size := proto.Size(req.(proto.Message)); size > maxActionBytes {
-		return nil, grpcerr.Invalid("request", "has %d bytes, at most %d are allowed", size, maxActionBytes)
+		return nil, grpcerr.Invalid("request", "is %d bytes long, at most %d are allowed", size, maxActionBytes)
 	}
 	a, err := s.newAction(ctx, method, req)
 	if err != nil {

@@ -105,7 +105,7 @@ func rejectUnverified(limitName string) error {
 func (s *Service) requireSecureTransport(ctx context.Context) error {
 	if !s.clientAddressOf(ctx).isPrivate {
 		s.logSecurity(ctx, plaintextRejected, "")
-		return fmt.Errorf("%w; if a proxy ends TLS, it must be one of the node's trusted proxies, "+
+		return fmt.Errorf("%w; if a proxy terminates TLS, it must be one of the node's trusted proxies, "+
 			"and set X-Forwarded-For",
 			chaterr.ErrTLSRequired)
 	}

@@ -99,7 +99,7 @@ func (s *Service) waitLinearizableAnonymous(ctx context.Context) error {
 	return s.waitInShare(ctx, s.anonymousWaits, s.waitLinearizable)
 }
 
-var errTooManyWaits = fmt.Errorf("%w: this node lags behind, and too many callers wait for it", chaterr.ErrNoLeader)
+var errTooManyWaits = fmt.Errorf("%w: this node lags behind, and too many callers are waiting for it", chaterr.ErrNoLeader)
 
 // waitInShare calls wait, and counts the call in the share that the client's
 // address has in waits. It returns errTooManyWaits if there is no room for the

@@ -36,7 +36,7 @@ func (s *Service) checkExpectedUser(ctx context.Context, user string) error {
 		expected, _ = s.accountName(expectedUserKey, expected) // empty after an error
 	}
 	if expected != name {
-		return fmt.Errorf("%w: the credentials belong to another user than %s names; load the page again",
+		return fmt.Errorf("%w: the credentials belong to a different user than %s names; reload the page",
 			chaterr.ErrUnauthenticated, expectedUserKey)
 	}
 	return nil

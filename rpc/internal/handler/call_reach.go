@@ -32,7 +32,7 @@ const (
 )
 
 var (
-	errMayNotStart = fmt.Errorf("%w: only the application starts conversations; use a room that it has created, "+
+	errMayNotStart = fmt.Errorf("%w: only the application can start conversations; use a room that it has created, "+
 		"or set Options.UsersStartConversations (--users-start-conversations)", chaterr.ErrNotAllowed)
 
 	errNoPublicRooms = fmt.Errorf("%w: users cannot create public rooms; create a private room, "+

@@ -220,7 +220,7 @@ func (v *visibility) askBatch(ctx context.Context, actions []Action) (allowed []
 		return err
 	})
 	if v.err == nil && len(allowed) != len(actions) {
-		v.err = fmt.Errorf("the BatchAuthorizer has returned %d results for %d actions: want one for each action",
+		v.err = fmt.Errorf("the BatchAuthorizer returned %d results for %d actions: want one for each action",
 			len(allowed), len(actions))
 	}
 	return allowed

@@ -338,7 +338,7 @@ func (s *Service) limitsRecipients(ctx context.Context) bool {
 	return s.callerReach(ctx) != reachEverybody || s.hidesGuests(ctx)
 }
 
-var errGoexit = errors.New("a function of the application has called runtime.Goexit")
+var errGoexit = errors.New("a function of the application called runtime.Goexit")
 
 // handleHookSend makes sure that a send gets an outcome, even if a function of
 // the application panics or ends the goroutine, as t.Fatal does.

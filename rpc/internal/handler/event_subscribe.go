@@ -121,7 +121,7 @@ func (s *Service) openEventStream(
 ) (*eventStream, error) {
 	// A cursor that is too long fails later, with ErrBadCursor.
 	if size := proto.Size(r); size > maxSubscribeBytes && len(r.Cursor) <= maxCursorBytes {
-		return nil, grpcerr.Invalid("request", "has %d bytes, at most %d are allowed", size, maxSubscribeBytes)
+		return nil, grpcerr.Invalid("request", "is %d bytes long, at most %d are allowed", size, maxSubscribeBytes)
 	}
 	ctx, err := s.authorizeByHook(ctx, chatpb.EventService_Subscribe_FullMethodName, r)
 	if err != nil {

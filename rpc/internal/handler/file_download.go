@@ -203,7 +203,7 @@ func (d *download) send(offset int64) error {
 	return err
 }
 
-var errOtherContent = errors.New("the object has another size or hash than the file")
+var errOtherContent = errors.New("the object's size or hash differs from that of the file")
 
 // sendContent sends a part of the object. If the part is the whole file, it
 // checks the hash before the last frame, so that a corrupt file never arrives

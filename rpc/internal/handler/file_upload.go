@@ -248,7 +248,7 @@ func (u *upload) Read(p []byte) (int, error) {
 	for len(u.data) == 0 {
 		_, err := u.receiveFrame()
 		if errors.Is(err, io.EOF) && u.read < u.file.Size {
-			err = grpcerr.Invalid("size_bytes", "is %d, but the content has ended after %d bytes", u.file.Size, u.read)
+			err = grpcerr.Invalid("size_bytes", "is %d, but the content ended after %d bytes", u.file.Size, u.read)
 		}
 		if err != nil {
 			return 0, err
@@ -277,7 +277,7 @@ func (u *upload) receiveFrame() (*chatpb.UploadFileRequest, error) {
 		return nil, err
 	}
 	if n := len(frame.Data); n > maxUploadFrameBytes {
-		return nil, grpcerr.Invalid("data", "has %d bytes, at most %d are allowed in a frame", n, maxUploadFrameBytes)
+		return nil, grpcerr.Invalid("data", "is %d bytes long, at most %d are allowed in a frame", n, maxUploadFrameBytes)
 	}
 
 	u.data = frame.Data

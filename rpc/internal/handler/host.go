@@ -354,7 +354,7 @@ func checkRoomKey(field, key string) error {
 	case key == "":
 		return grpcerr.Invalid(field, "is empty; use a key such as order:4711")
 	case strings.ContainsFunc(key, unicode.IsControl):
-		return grpcerr.Invalid(field, "has a control character; encode or hash such a key")
+		return grpcerr.Invalid(field, "contains a control character; encode or hash such a key")
 	}
 	return checkSize(field, key, state.MaxRoomKey)
 }
@@ -363,7 +363,7 @@ func checkRoomKey(field, key string) error {
 func checkMessageType(messageType, text string) error {
 	switch {
 	case strings.ContainsFunc(messageType, func(r rune) bool { return r <= ' ' || r > '~' }):
-		return grpcerr.Invalid("type", "has a space or a character that is not ASCII; use a name such as order")
+		return grpcerr.Invalid("type", "contains a space or a non-ASCII character; use a name such as order")
 	case messageType != "" && text == "":
 		return grpcerr.Invalid("text", "is empty; add a text for the clients that do not know the type")
 	}

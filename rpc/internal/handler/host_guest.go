@@ -106,7 +106,7 @@ func (s *Service) seesInDirectory(ctx context.Context, viewer *state.Viewer, acc
 	return viewer.HasMet(account)
 }
 
-var errContactsGuest = fmt.Errorf("%w: only the application gives rooms to a guest; use a room that it has created",
+var errContactsGuest = fmt.Errorf("%w: only the application can add a guest to a room; use a room that it has created",
 	chaterr.ErrNotAllowed)
 
 // checkGuestTarget rejects a request that would give a room to a guest, or that

@@ -42,7 +42,7 @@ func canonicalName(field, name string) (string, error) {
 		return "", grpcerr.Invalid(field, "is empty")
 	}
 	if len(name) > maxInputBytes {
-		return "", grpcerr.Invalid(field, "has %d bytes, at most %d are allowed", len(name), state.MaxName)
+		return "", grpcerr.Invalid(field, "is %d bytes long, at most %d are allowed", len(name), state.MaxName)
 	}
 
 	folded, err := precis.UsernameCaseMapped.String(name)
@@ -52,10 +52,10 @@ func canonicalName(field, name string) (string, error) {
 	}
 	if err != nil || folded == "" {
 		return "", grpcerr.Invalid(field,
-			"has characters that are not allowed in names; use letters and digits, without spaces")
+			"contains characters that are not allowed in names; use letters and digits, without spaces")
 	}
 	if len(folded) > state.MaxName {
-		return "", grpcerr.Invalid(field, "has %d bytes, at most %d are allowed", len(folded), state.MaxName)
+		return "", grpcerr.Invalid(field, "is %d bytes long, at most %d are allowed", len(folded), state.MaxName)
 	}
 	return folded, nil
 }
@@ -69,16 +69,16 @@ func (s *Service) accountName(field, value string) (string, error) {
 		return canonicalName(field, value)
 	}
 
-	const advice = "an ID has 1 to 255 bytes of UTF-8 without control characters, so encode or hash other IDs"
+	const advice = "an ID is 1 to 255 bytes of UTF-8 without control characters, so encode or hash other IDs"
 	switch {
 	case value == "":
 		return "", grpcerr.Invalid(field, "is empty")
 	case len(value) > state.MaxAccountName:
-		return "", grpcerr.Invalid(field, "has %d bytes; %s", len(value), advice)
+		return "", grpcerr.Invalid(field, "is %d bytes long; %s", len(value), advice)
 	case !utf8.ValidString(value):
 		return "", grpcerr.Invalid(field, "is not UTF-8; %s", advice)
 	case strings.ContainsFunc(value, unicode.IsControl):
-		return "", grpcerr.Invalid(field, "has a control character; %s", advice)
+		return "", grpcerr.Invalid(field, "contains a control character; %s", advice)
 	}
 	return value, nil
 }
@@ -86,7 +86,7 @@ func (s *Service) accountName(field, value string) (string, error) {
 // checkSize returns an error if the value of a field has more than maxBytes.
 func checkSize(field, value string, maxBytes int) error {
 	if len(value) > maxBytes {
-		return grpcerr.Invalid(field, "has %d bytes, at most %d are allowed", len(value), maxBytes)
+		return grpcerr.Invalid(field, "is %d bytes long, at most %d are allowed", len(value), maxBytes)
 	}
 	return nil
 }
@@ -95,7 +95,7 @@ func checkSize(field, value string, maxBytes int) error {
 // be UTF-8, and neither empty nor too long.
 func checkText(text string) error {
 	if text == "" {
-		return grpcerr.Invalid("text", "is empty, or has only control characters; write a text")
+		return grpcerr.Invalid("text", "is empty, or contains only control characters; enter some text")
 	}
 	if !utf8.ValidString(text) {
 		return grpcerr.Invalid("text", "is not UTF-8")

@@ -13,7 +13,7 @@ import (
 	"example.com/chat/internal/state"
 )
 
-var errPageToken = grpcerr.Invalid("page_token", "is not a token of this list; start again without one")
+var errPageToken = grpcerr.Invalid("page_token", "is not a page token for this list; start again without one")
 
 // tokenRequest is a request that can continue a list.
 type tokenRequest interface {

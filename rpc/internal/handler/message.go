@@ -115,7 +115,7 @@ func (s *Service) convertContent(c content) (mentions []string, attachments []*s
 		return nil, nil, grpcerr.Invalid("attachments", "has %d files, at most %d are allowed", n, state.MaxAttachments)
 	}
 	if n := len(c.GetData()); n > state.MaxData {
-		return nil, nil, grpcerr.Invalid("data", "has %d bytes, at most %d are allowed", n, state.MaxData)
+		return nil, nil, grpcerr.Invalid("data", "is %d bytes long, at most %d are allowed", n, state.MaxData)
 	}
 
 	for _, user := range c.GetMentions() {

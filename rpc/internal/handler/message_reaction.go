@@ -53,7 +53,7 @@ func checkReaction(key string) error {
 	case key == "":
 		return grpcerr.Invalid("key", "has no visible character; %s", reactionAdvice)
 	case len(key) > state.MaxReactionKey, size > maxReactionBytes && !text.IsEmoji(key):
-		return grpcerr.Invalid("key", "has more than %d bytes; %s", maxReactionBytes, reactionAdvice)
+		return grpcerr.Invalid("key", "is longer than %d bytes; %s", maxReactionBytes, reactionAdvice)
 	}
 	return nil
 }

@@ -80,7 +80,7 @@ func checkStreamedText(piece string) error {
 		return grpcerr.Invalid("text", "is not UTF-8; send only whole characters")
 	}
 	if text.CleanText(piece) != piece {
-		return grpcerr.Invalid("text", "has a control character other than line feed and tab; remove it first")
+		return grpcerr.Invalid("text", "contains a control character other than line feed and tab; remove it first")
 	}
 	return nil
 }

@@ -150,7 +150,7 @@ func (r *Reporter) diagnoseNode(ctx context.Context) cluster.Status {
 	if dir := r.options.Machine.State.DivergedDir(); dir != "" {
 		s.Findings = append(s.Findings, finding.Warning(cluster.StateReplaced, s.NodeID,
 			fmt.Sprintf("the state of %s differed from that of the majority; "+
-				"%s may have messages that the cluster has lost", s.NodeID, dir),
+				"%s may contain messages that the cluster has lost", s.NodeID, dir),
 			"check whether a node was started with an old copy of its directory, or else report this bug; "+
 				"then move that directory away; the node deletes it two days after the repair"))
 	}
@@ -256,7 +256,7 @@ func collectFindings(
 		nobodyReaches := !answered[f.Node] && failedConnections[f.Node] == len(answered)
 		if f.Code == cluster.AddressWrong && strings.Contains(f.Text, nodeinfo.SecretsDiffer) {
 			f = finding.Warning(cluster.SecretsDiffer, "", f.Text,
-				"give all nodes the same secret, and restart those that had another one")
+				"give all nodes the same secret, and restart those that had a different one")
 		} else if nobodyReaches {
 			if slices.ContainsFunc(known, namesUnresponsiveVoters) {
 				continue

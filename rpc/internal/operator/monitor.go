@@ -163,7 +163,7 @@ func (m *monitor) Findings() (findings []cluster.Finding) {
 		} else {
 			add(cluster.CertificateExpires, left <= 0,
 				"renew the authority; if it is a root, add the new one to the trusted authorities and restart "+
-					"one node after the other; then install certificates with the new chain",
+					"one node at a time; then install certificates with the new chain",
 				"the authority %s, on which the certificate of %s depends, %s", p.certificate.authority, m.nodeID, text)
 		}
 	}

@@ -314,20 +314,21 @@ func (r *Reporter) findNodeProblems() (findings []cluster.Finding) {
 		if err := o.CheckAuthenticator(); err != nil {
 			findings = append(findings, finding.Warning(cluster.AuthenticatorFails, o.NodeID,
 				fmt.Sprintf("the Authenticator of %s has a fault: %v", o.NodeID, err),
-				"check the identity provider, and this node's way to it"))
+				"check the identity provider, and this node's connection to it"))
 		}
 	}
 
 	if addr, ok := r.handlers.SharedAddress(); ok && !isLocalhost(o.Advertise) {
 		findings = append(findings, finding.Warning(cluster.ClientsShareAddress, o.NodeID,
-			fmt.Sprintf("the last users or guests have come from the same address %s, which is probably that of a proxy; "+
-				"logins from it have no limit per address, and all its guests share one quota", addr),
+			fmt.Sprintf("the most recent users or guests came from the same address %s, "+
+				"which is probably that of a proxy; logins from it have no limit per address, "+
+				"and all its guests share one quota", addr),
 			"add this address to the trusted proxies, so that each client behind the proxy has limits of its own"))
 	}
 
 	if s := connlimit.LastShortage(); s != nil && time.Since(s.Time) < lowMemoryTime {
 		findings = append(findings, finding.Warning(cluster.LowMemory, o.NodeID,
-			fmt.Sprintf("%s lacked memory and closed %d of its connections, first one from %s",
+			fmt.Sprintf("%s ran low on memory and closed %d of its connections, starting with one from %s",
 				o.NodeID, s.Closed, s.Network),
 			"restart the process with more memory, and raise GOMEMLIMIT if it is set; "+
 				"or block this address if it belongs to an attacker"))

@@ -88,7 +88,7 @@ func (s *splitBrain) Record(own ownCluster, other otherCluster) {
 	r, reason, fix := selectReaction(own, other, s.reactionLocked() > reportOnly)
 	text := fmt.Sprintf("node %q of cluster %q and node %q of cluster %q have the same cluster name and secret; %s",
 		own.NodeID, own.ID, other.NodeID, other.ID, reason)
-	fix = "Delete nothing before you know which cluster has your data. " + fix
+	fix = "Do not delete anything until you know which cluster has your data. " + fix
 	if r >= s.reactionLocked() {
 		s.finding = finding.Critical(cluster.SplitBrain, own.NodeID, text, fix)
 		s.reaction = r
@@ -141,7 +141,7 @@ func selectReaction(own ownCluster, other otherCluster, rejecting bool) (r react
 		return replaced, names("a restore has replaced the cluster of OWN"),
 			names(stopOld + " If the restore was a mistake, " + undo + ".")
 	case restored && alone && (other.CallsAsServer || other.Answered):
-		return rejectDuringContact, names("OWN was restored or recovered, but the other cluster runs"),
+		return rejectDuringContact, names("OWN was restored or recovered, but the other cluster is still running"),
 			names("To continue with the data of OTHER, stop OWN. " +
 				"To continue with the data of OWN, stop all nodes of OTHER's cluster. " + rejoin)
 	case own.FormedAlone && alone && isNew && other.CallsAsServer:

@@ -66,7 +66,7 @@ func TestSplitBrain_FormedAlone(t *testing.T) {
 		if err := s.Rejection(); (err != nil) != rejects {
 			t.Errorf("with %d entries, the rejection is %v", applied, err)
 		}
-		if fix := s.Findings()[0].Fix; !strings.HasPrefix(fix, "Delete nothing") || !strings.Contains(fix, "stop all nodes of n2's cluster") {
+		if fix := s.Findings()[0].Fix; !strings.HasPrefix(fix, "Do not delete anything") || !strings.Contains(fix, "stop all nodes of n2's cluster") {
 			t.Errorf("with %d entries, the advice is %q", applied, fix)
 		}
 	}

@@ -91,7 +91,7 @@ func (m *starvationMonitor) Findings() []cluster.Finding {
 	slices.Sort(starved)
 	typical := starved[len(starved)/2].Round(time.Millisecond)
 	return []cluster.Finding{finding.Warning(cluster.CPUStarved, m.nodeID,
-		fmt.Sprintf("the process of %s lacks CPU time, which makes chat slow: goroutines wait %v or more "+
+		fmt.Sprintf("the process of %s lacks CPU time, which slows chat down: goroutines wait %v or more "+
 			"before they run (GOMAXPROCS is %d)", m.nodeID, typical, runtime.GOMAXPROCS(0)),
 		"run fewer computations at once than the process has CPUs, give it more CPUs, "+
 			"or run the nodes in processes of their own")}

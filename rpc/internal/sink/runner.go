@@ -242,7 +242,7 @@ func (r *Runner) Findings() (findings []cluster.Finding) {
 			if r.findWorker(b.Name) == nil {
 				end := time.UnixMilli(b.OldestTimeMS + b.MaxLagMS).UTC().Format(time.RFC3339)
 				findings = append(findings, finding.Warning(cluster.SinkMissing, id,
-					fmt.Sprintf("events wait for sink %q, which the leader %s does not have", b.Name, id),
+					fmt.Sprintf("events are waiting for sink %q, which the leader %s does not have", b.Name, id),
 					fmt.Sprintf("start all nodes with this sink; "+
 						"if it was removed on purpose, wait until its events are dropped at %s", end)))
 			}

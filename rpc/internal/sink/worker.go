@@ -281,7 +281,7 @@ func (w *worker) callDeliver(p *progress, events []state.SinkEvent) error {
 	defer cancel(nil)
 
 	w.returned = make(chan struct{})
-	err := errors.New("the sink has called runtime.Goexit")
+	err := errors.New("the sink called runtime.Goexit")
 	go func() {
 		defer close(w.returned)
 		defer func() {
@@ -308,7 +308,7 @@ func (w *worker) callDeliver(p *progress, events []state.SinkEvent) error {
 		case ctx.Err() != nil && isDraining:
 			return chaterr.ErrClosed // Drain does not wait for a call that hangs
 		case ctx.Err() != nil:
-			w.failure.Store(new(errors.New("the sink does not return, although its context has ended")))
+			w.failure.Store(new(errors.New("the sink has not returned, although its context is done")))
 		case !w.replica.Leading():
 			cancel(nil)
 		case p.idleTime() >= deliverTimeout:

@@ -85,7 +85,7 @@ func updateAccount(ctx context.Context, c *call) error {
 	changesAccount := c.kind != 0 || c.password || c.operator != nil || c.disabled != nil || c.endSessions
 	changesQuota := c.settings.QuotaBytes != nil || c.settings.FileQuotaBytes != nil
 	if !changesAccount && !changesQuota {
-		return config.UsageErrorf("no flag names a change")
+		return config.UsageErrorf("no flag specifies a change")
 	}
 	password, err := readPassword(ctx, c)
 	if err != nil {

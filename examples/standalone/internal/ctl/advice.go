@@ -13,7 +13,7 @@ import (
 )
 
 const clockAdvice = "check the clock of this machine; " +
-	"the command status shows whether the cluster time is wrong"
+	"the status command shows whether the cluster time is wrong"
 
 // advice contains the next step of the user after an error.
 var advice = []struct {
@@ -25,12 +25,12 @@ var advice = []struct {
 	{fs.ErrPermission, "run the program as a user with read and write permission; " +
 		"if the user has changed, or after restore or recover as root, use chown -R"},
 	{chat.ErrDataDirInUse, "stop the process that uses it first; " +
-		"only a further node gets a data directory of its own"},
+		"only an additional node gets its own data directory"},
 	{client.ErrOperationTooOld, clockAdvice},
 	{client.ErrOperationFromFuture, clockAdvice},
 	{offline.ErrBackupKey, "CHAT_BACKUP_KEY contains the keys, with spaces between them"},
 	{chat.ErrCorrupt, "for a backup, use another one; for a node, delete nothing: if the other nodes have a leader, " +
-		"move its data directory away and start it with --join; otherwise the command recover shows what it can save"},
+		"move its data directory away and start it with --join; otherwise the recover command shows what it can save"},
 }
 
 // advisedError is an error about a bucket, which names the next step itself.

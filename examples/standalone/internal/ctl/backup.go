@@ -30,7 +30,7 @@ func writeBackup(ctx context.Context, c *call) error {
 	case err != nil:
 	case status.Leader == "":
 		err = errors.New("no leader is known, so a backup could lack acknowledged messages; " +
-			"the command status shows the next step; " +
+			"the status command shows the next step; " +
 			"to save the data of a node now, stop it and copy its data directory")
 	case c.to == standardFile:
 		err = c.downloadBackup(ctx, c.out)
@@ -40,7 +40,7 @@ func writeBackup(ctx context.Context, c *call) error {
 
 	if err == nil && hasFinding(status.Findings, cluster.SplitBrain) {
 		return fmt.Errorf("the backup is from cluster %s, but there is a split brain; "+
-			"the command status shows the next step", status.ClusterID)
+			"the status command shows the next step", status.ClusterID)
 	}
 	return err
 }

@@ -169,7 +169,7 @@ func (c *call) execute(ctx context.Context) (err error) {
 		return c.print(map[string]any{"done": false}, "nothing was done; add --yes to execute the steps")
 	case errors.Is(err, client.ErrNoLeader):
 		// The original error would repeat the same response for each node.
-		return fmt.Errorf("%w; the command status shows the next step", client.ErrNoLeader)
+		return fmt.Errorf("%w; the status command shows the next step", client.ErrNoLeader)
 	}
 	return err
 }
@@ -186,7 +186,7 @@ func (c *call) checkOneCluster(ctx context.Context) error {
 	s, err := c.cluster.Status(ctx)
 	if err == nil && hasFinding(s.Findings, cluster.SplitBrain) {
 		return fmt.Errorf("nothing was done, because cluster %s has detected a split brain; "+
-			"the command status shows the next step", s.ClusterID)
+			"the status command shows the next step", s.ClusterID)
 	}
 	return err
 }

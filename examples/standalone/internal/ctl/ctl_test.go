@@ -113,7 +113,7 @@ func TestStatus_NoLeaderAndNoCertainReason(t *testing.T) {
 		want     string
 	}{
 		{true, nil, "next step: retry the command"},
-		{true, slowDisk, "next step: run the command diagnose"},
+		{true, slowDisk, "next step: run the diagnose command"},
 		{false, slowDisk, "next step: start the nodes"},
 	} {
 		var out strings.Builder

@@ -42,7 +42,7 @@ func (*DrillLogin) Page(r *http.Request) chat.Page {
 	return chat.Page{Token: url.QueryEscape(query.Get("key")) + ":" + url.QueryEscape(query.Get("user"))}
 }
 
-var errNoDrillKey = errors.New("open the link that the command drill has printed")
+var errNoDrillKey = errors.New("open the link that the drill command printed")
 
 // Authenticate is a [chat.Authenticator] for the tokens of [DrillLogin.Page].
 func (l *DrillLogin) Authenticate(ctx context.Context) (chat.Identity, error) {

@@ -53,7 +53,7 @@ func (c *call) describeEmergencies(emergencies ...emergency) string {
 	for _, e := range emergencies {
 		fmt.Fprintf(&text, "%s:\n  %s %s%s\n", e.condition, ShellCommand(os.Args[0]), e.command, file)
 	}
-	return text.String() + "this needs the settings of that node; " +
-		"your own program replaces the command node, and Options.Restore replaces --restore\n" +
+	return text.String() + "this requires that node's settings; " +
+		"your own program replaces the node command, and Options.Restore replaces --restore\n" +
 		EmergencyPage + " has the details, and what is lost"
 }

@@ -53,7 +53,7 @@ func exportData(ctx context.Context, c *call) error {
 // checkExport returns an error if an export lacks something.
 func checkExport(s exporter.Summary) (err error) {
 	if n := len(s.LostFiles); n > 0 {
-		err = fmt.Errorf("the export lacks %d of the files, because the bucket has lost or corrupted them; it has "+
+		err = fmt.Errorf("the export lacks %d of the files, because the bucket has lost or corrupted them; it contains "+
 			"all other data; restore these files in the bucket and export again, or use the export without them", n)
 	}
 	if n := len(s.SharedRooms); n > 0 {
@@ -76,7 +76,7 @@ func (c *call) selectExport() (o exporter.Options, err error) {
 	o.KeyPrefix = c.keyPrefix
 	if c.userList != "" {
 		if o.Users, err = readUserList(c.userList); err != nil {
-			return o, fmt.Errorf("--user-list: %w; name a text file with one user in each line", err)
+			return o, fmt.Errorf("--user-list: %w; name a text file with one user per line", err)
 		}
 	}
 	return o, nil

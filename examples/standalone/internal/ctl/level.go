@@ -10,7 +10,7 @@ import (
 func raiseLevel(ctx context.Context, c *call) error {
 	level, err := strconv.ParseUint(c.arguments[0], 10, 32)
 	if err != nil {
-		return fmt.Errorf("%q is not a feature level; the command status shows the pending level", c.arguments[0])
+		return fmt.Errorf("%q is not a feature level; the status command shows the pending level", c.arguments[0])
 	}
 
 	step := fmt.Sprintf("raise the feature level to %d, after which older versions cannot run the cluster", level)

@@ -152,7 +152,7 @@ func replayLog(ctx context.Context, c *call) error {
 	}
 	if r.From == r.To {
 		return errors.New("nothing was tested, because the state contains all log entries; " +
-			"send some messages, end a follower with kill -9, and copy its directory before you start it again")
+			"send some messages, stop a follower with kill -9, and copy its directory before you start it again")
 	}
 
 	hash := fmt.Sprintf("%016x", r.Hash)

@@ -25,7 +25,7 @@ func restoreBackup(ctx context.Context, c *call) error {
 	case c.from == "" && c.bucket == "":
 		err = errors.New("--from or --bucket is missing")
 	case c.from != "" && c.time != "":
-		err = errors.New("a file has only one time; use --time with --bucket, and without --from")
+		err = errors.New("a backup file covers only one point in time; use --time with --bucket, and without --from")
 	case c.takeBucket && c.bucket == "":
 		err = errors.New("--take-bucket needs --bucket")
 	case c.set.Changed("host") && c.port == 0:
@@ -232,6 +232,6 @@ func verifyBucket(ctx context.Context, c *call) error {
 		"last_time":       v.LastTime,
 		"confirmed_entry": v.ConfirmedEntry,
 		"files":           v.Files,
-	}, "no corruption; %s\n%s\nthe bucket has all files of the newest state; number of files: %d",
+	}, "no corruption; %s\n%s\nthe bucket contains all files of the newest state; number of files: %d",
 		text, describeState(v.LastTime, v.LastEntry, v.ConfirmedEntry), v.Files)
 }

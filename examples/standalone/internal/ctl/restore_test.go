@@ -39,11 +39,11 @@ func TestRestore_Rejects(t *testing.T) {
 	for args, want := range map[string]string{
 		restore:                                 "--from or --bucket is missing",
 		restore + "--bucket . --time yesterday": "10m ago",
-		restore + "--from x --time 2026-03-01T10:00": "only one time",
+		restore + "--from x --time 2026-03-01T10:00": "only one point in time",
 		restore + "--bucket . --time=":               "--time is empty",
-		"drill --bucket .":                           "no continuous backup",
+		"drill --bucket .":                           "does not contain a continuous backup",
 		restore + "--from x --take-bucket":           "needs --bucket",
-		restore + "--bucket .":                       "no continuous backup",
+		restore + "--bucket .":                       "does not contain a continuous backup",
 		"verify":                                     "either PATH or --bucket",
 		"verify x --bucket y":                        "either PATH or --bucket",
 	} {

@@ -96,7 +96,7 @@ func (c *call) remove(ctx context.Context, ids []string) error {
 				return err
 			}
 			return c.print(map[string]any{"done": true},
-				"done; stop the nodes that still run, and delete their data directories\n"+
+				"done; stop the nodes that are still running, and delete their data directories\n"+
 					"disable their automatic restart first: with empty directories, they can cause a split brain")
 		case <-time.After(pollInterval):
 			c.reportProgress(ctx, steps, reported)
@@ -170,7 +170,7 @@ func keepServers(ctx context.Context, c *call) error {
 func transferLeadership(ctx context.Context, c *call) error {
 	err := c.cluster.TransferLeadership(ctx, strings.Join(c.arguments, "")) // at most one argument
 	if errors.Is(err, client.ErrInvalid) {
-		return fmt.Errorf("%w; the command members shows which voters respond", err)
+		return fmt.Errorf("%w; the members command shows which voters respond", err)
 	}
 	if err != nil {
 		return err

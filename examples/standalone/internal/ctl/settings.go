@@ -30,7 +30,7 @@ func getSettings(ctx context.Context, c *call) error {
 
 func updateSettings(ctx context.Context, c *call) error {
 	if proto.Size(&c.settings) == 0 {
-		return config.UsageErrorf("no flag names a change")
+		return config.UsageErrorf("no flag specifies a change")
 	}
 	old, err := c.cluster.GetSettings(ctx, &adminpb.GetSettingsRequest{})
 	if err != nil {

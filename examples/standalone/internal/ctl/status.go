@@ -206,14 +206,14 @@ func (c *call) printStatus(s cluster.Status) error {
 // adviseWithoutLeader returns the next step if no finding is certain to be the
 // reason why there is no leader. The status has the findings of only one node.
 func adviseWithoutLeader(s cluster.Status) string {
-	const diagnose = "run the command diagnose, which asks each node for the reason, such as a slow disk"
+	const diagnose = "run the diagnose command, which asks each node for the reason, such as a slow disk"
 	switch {
 	case len(s.Servers) == 0 || slices.ContainsFunc(s.Servers, func(v cluster.Server) bool { return !v.Alive }):
 		return "start the nodes that do not respond; if there is still no leader, " + diagnose
 	case hasFinding(s.Findings, cluster.SlowDisk):
-		return "run the command diagnose, which shows the disks of all nodes, and follow the next step of SLOW_DISK"
+		return "run the diagnose command, which shows the disks of all nodes, and follow the next step of SLOW_DISK"
 	default:
-		return "retry the command after some seconds; if there is still no leader, " + diagnose
+		return "retry the command after a few seconds; if there is still no leader, " + diagnose
 	}
 }
 

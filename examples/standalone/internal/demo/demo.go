@@ -210,7 +210,7 @@ func (d *demo) execute(ctx context.Context, command, text string) {
 		select {
 		case d.chatTexts <- text:
 		default:
-			d.report(event{Kind: "rejected"}, "too many messages wait; try again later")
+			d.report(event{Kind: "rejected"}, "too many messages are waiting; try again later")
 		}
 	case text != "" || !slices.Contains([]string{"k", "p", "a"}, command):
 		// A line such as "a good idea" was meant as a message.

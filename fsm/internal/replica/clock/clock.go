@@ -333,14 +333,14 @@ func (c *Clock) Findings() (findings []cluster.Finding) {
 
 	if logTime.Sub(now) > 2*nodeinfo.MaxClockError { // two leaders may err in opposite directions
 		findings = append(findings, finding.Critical(cluster.LogTimeAhead, "",
-			fmt.Sprintf("the log has the time %s, but the clock of %s has %s: "+
+			fmt.Sprintf("the log's time is %s, but the clock of %s shows %s: "+
 				"new messages get the time of the log, and changes can fail", format(logTime), id, format(now)),
 			"correct the clocks; if they are right, wait until that time, or stop the clients, write a backup, "+
-				"stop all nodes, and restore the backup with a reset of the time"))
+				"stop all nodes, and restore the backup with the time reset"))
 	}
 	if c.isUnconfirmed(now) {
 		findings = append(findings, finding.Warning(cluster.ClockUnconfirmed, id,
-			fmt.Sprintf("the clock of %s has %s, but had %s before its start or sleep: "+
+			fmt.Sprintf("the clock of %s shows %s, but showed %s before its start or sleep: "+
 				"expired data is deleted only after an hour", id, format(now), format(c.timeBeforePause())),
 			"if the clock is wrong, correct it within this hour; otherwise do nothing"))
 	}

@@ -125,7 +125,7 @@ func (c *Clock) askLeader(ctx context.Context) error {
 	m := measurement{wall: c.Wall(), at: time.Now(), followedTerm: term}
 	info, err := c.options.Probe(ctx, leader, servers[i].Address)
 	if err != nil || info.LeaderTime.IsZero() {
-		return fmt.Errorf("%w: %s has not told the time of the cluster yet", chaterr.ErrNoLeader, leader)
+		return fmt.Errorf("%w: %s has not reported the cluster time yet", chaterr.ErrNoLeader, leader)
 	}
 	m.time = m.withoutDelay(info.LeaderTime)
 
