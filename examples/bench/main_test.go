@@ -93,7 +93,12 @@ func TestChart_FewResults(t *testing.T) {
 	for name, chart := range charts {
 		p, err := harness.FindProfile(name)
 		assert.NoError(t, err)
-		svg := chart.draw(p, results{{series: series{name, 1, "chat", chart.panels[0].figure}, value: 1}})
+		figure := chart.panels[0].figure
+		if chart.isByMinute {
+			figure = harness.InMinute(figure, 1)
+		}
+
+		svg := chart.draw(p, results{{series: series{name, 1, "chat", figure}, value: 1}})
 		err = xml.Unmarshal([]byte(svg), new(struct{}))
 		if err != nil || strings.Contains(svg, "NaN") || !strings.Contains(svg, "<circle") {
 			t.Errorf("got %v, want a chart with a point:\n%s", err, svg)
