@@ -167,7 +167,7 @@ func (b *busy) runWithUsers(ctx context.Context, phases []busyPhase) (err error)
 	err = b.runPhases(ctx, phases)
 
 	b.ShowProgress("checking the deliveries")
-	defer time.AfterFunc(5*time.Minute, cancel).Stop() // users reload a broken page for ever
+	defer time.AfterFunc(5*time.Minute, cancel).Stop() // users reload a broken page forever
 	b.background.Wait()
 	for _, v := range b.online {
 		b.background.Go(func() { b.endVisit(ctx, v) })
