@@ -3,6 +3,7 @@ package cli
 import (
 	"cmp"
 	"context"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -130,17 +131,40 @@ func (p printer) placeName(r client.Room) string {
 	return placeName(r)
 }
 
-// keyedRoomName returns one word for a room with a key: its display name, or
-// else the names of its other members, or else its ID. d may be nil.
+// keyedRoomName returns one word for a room with a key, such as #Ada_Byron@r7:
+// its display name or else its other members, and its ID. d may be nil.
+//
+// Users choose display names, and many rooms share them. So the name is only a
+// label, and commands find the room by the ID; see cutLabel.
 func (d *directory) keyedRoomName(r client.Room) string {
-	var members []string
-	for _, name := range r.OtherMembers {
-		if d != nil {
-			name = d.displayName(name)
-		}
-		members = append(members, name)
+	label := toWord(r.DisplayName)
+	if label == "" {
+		label = toWord(strings.Join(d.displayNames(r.OtherMembers), " "))
 	}
-	return roomMark + cmp.Or(toWord(r.DisplayName), toWord(strings.Join(members, " ")), r.ID)
+	if label == "" {
+		return roomMark + r.ID
+	}
+	return roomMark + label + "@" + r.ID
+}
+
+// displayNames is displayName for several users. A nil directory returns ids.
+func (d *directory) displayNames(ids []string) (names []string) {
+	if d == nil {
+		return ids
+	}
+	d.load(ids...)
+	for _, id := range ids {
+		names = append(names, d.knownName(id))
+	}
+	return names
+}
+
+// labeledRoom matches the results of keyedRoomName that have a label.
+var labeledRoom = regexp.MustCompile(`^#.*@(r[1-9]\d*)$`)
+
+// cutLabel turns #Ada_Byron@r7 into #r7, and returns other names unchanged.
+func cutLabel(name string) string {
+	return labeledRoom.ReplaceAllString(name, roomMark+"$1")
 }
 
 // placeName returns the display name of the peer in a direct room as one word,
@@ -164,6 +188,6 @@ func (s *session) findUser(ctx context.Context, name string) (string, error) {
 	if accounts, err := s.client.Accounts(ctx, name); err != nil || len(accounts) > 0 {
 		return name, err
 	}
-	r, err := s.findInList(s.client.Rooms(ctx), name)
+	r, err := s.findInList(s.listCandidates(ctx, name), name)
 	return cmp.Or(r.Peer, name), err
 }

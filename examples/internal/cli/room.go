@@ -42,7 +42,8 @@ var endsWithNumber = regexp.MustCompile(`.:[1-9]\d*$`)
 // name or ID. It accepts all forms of placeName, and the name of a room without
 // roomMark if no direct room has that name.
 func (s *session) findConversation(ctx context.Context, name string) (client.Room, error) {
-	found, err := s.findInList(s.client.Rooms(ctx), name)
+	name = cutLabel(name)
+	found, err := s.findInList(s.listCandidates(ctx, name), name)
 	if err != nil || found.ID != "" {
 		return found, err
 	}
@@ -76,6 +77,28 @@ func (s *session) findConversation(ctx context.Context, name string) (client.Roo
 	return found, client.ErrNoSuchRoom
 }
 
+// listCandidates lists the rooms that a name may mean. Two users can have the
+// same display name, so an archived room can make such a name ambiguous.
+func (s *session) listCandidates(ctx context.Context, name string) iter.Seq2[client.Room, error] {
+	if s.out.directory == nil || strings.HasPrefix(name, roomMark) {
+		return s.client.Rooms(ctx)
+	}
+	return concatRooms(s.client.Rooms(ctx), s.client.ArchivedRooms(ctx))
+}
+
+// concatRooms lists the rooms of one list after the other, until an error.
+func concatRooms(lists ...iter.Seq2[client.Room, error]) iter.Seq2[client.Room, error] {
+	return func(yield func(client.Room, error) bool) {
+		for _, list := range lists {
+			for r, err := range list {
+				if !yield(r, err) || err != nil {
+					return
+				}
+			}
+		}
+	}
+}
+
 // maxSearchedRooms is the number of rooms among which findInList looks for a
 // name. An archive can be much larger, and its older rooms need their IDs.
 const maxSearchedRooms = 5000
@@ -106,7 +129,7 @@ func (s *session) findInList(rooms iter.Seq2[client.Room, error], name string) (
 	list = slices.DeleteFunc(list, func(r client.Room) bool {
 		switch {
 		case r.Key != "":
-			return placeName(r) != name && directory.keyedRoomName(r) != name
+			return placeName(r) != name
 		case r.Peer != "" && directory != nil:
 			return strings.HasPrefix(name, roomMark) || directory.placeName(r) != name
 		default:

@@ -40,10 +40,10 @@ func TestCommands_Stream(t *testing.T) {
 		begin("Hel") // outside the open conversation
 		write("lo")
 		check(w.Close())
-		alice.enter("", "(system): Hello [1] Yes [2] No (/choose #help:1 NUMBER)\n")
+		alice.enter("", "(system): Hello [1] Yes [2] No (/choose #help@"+room.ID+":1 NUMBER)\n")
 
 		begin("Before")
-		alice.enter("query #help", "(system): Before (writing; /stop 2)\n")
+		alice.enter("query #help@"+room.ID, "(system): Before (writing; /stop 2)\n")
 		write(" and after\nthe rest")
 		alice.enter("", "  2 | Before and after\n")
 		check(w.Close())

@@ -36,11 +36,9 @@ func (s *session) findThread(ctx context.Context, id string) (client.Room, error
 // conversations lists the rooms of this user, and then the followed threads.
 func (s *session) conversations(ctx context.Context) iter.Seq2[client.Room, error] {
 	return func(yield func(client.Room, error) bool) {
-		for _, list := range []iter.Seq2[client.Room, error]{s.client.Rooms(ctx), s.client.FollowedThreads(ctx)} {
-			for r, err := range list {
-				if !yield(s.nameThread(ctx, r), err) || err != nil {
-					return
-				}
+		for r, err := range concatRooms(s.client.Rooms(ctx), s.client.FollowedThreads(ctx)) {
+			if !yield(s.nameThread(ctx, r), err) {
+				return
 			}
 		}
 	}

@@ -42,22 +42,24 @@ func withHostUsers(_ int, o *chat.Options) {
 	}
 }
 
+// newHostUser returns a listening user of a cluster with withHostUsers.
+func newHostUser(t *testing.T, c *chattest.Cluster, id string) *testUser {
+	u := newTestUser(t, c)
+	u.client = c.Client(id)
+	assert.NoError(t, u.useToken(t.Context()))
+	assert.NoError(t, u.startListening(t.Context()))
+	return u
+}
+
 // TestCommands_HostUsers shows display names, and keeps IDs and keys apart that
 // differ only in case.
 func TestCommands_HostUsers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := chattest.New(t, 1, chattest.WithOptions(withHostUsers), chattest.WithLogin(client.WithToken))
-		newUser := func(id string) *testUser {
-			u := newTestUser(t, c)
-			u.client = c.Client(id)
-			assert.NoError(t, u.useToken(t.Context()))
-			assert.NoError(t, u.startListening(t.Context()))
-			return u
-		}
-		me := newUser("id|me")
-		ada := newUser("id|aB")
-		abe := newUser("id|Ab")
-		other := newUser("id|x")
+		me := newHostUser(t, c, "id|me")
+		ada := newHostUser(t, c, "id|aB")
+		abe := newHostUser(t, c, "id|Ab")
+		other := newHostUser(t, c, "id|x")
 
 		ada.enter("send id|me one", "sent")
 		me.enter("", "Ada_Byron:1 ")
@@ -74,6 +76,9 @@ func TestCommands_HostUsers(t *testing.T) {
 
 		other.enter("send id|me four", "sent")
 		me.enter("send Abe five", "two rooms have the name Abe; use their IDs id|")
+		me.enter("archive id|x", "")
+		me.enter("send Abe five", "two rooms have the name Abe; use their IDs id|")
+		me.enter("reply Abe:1 five", "two rooms have the name Abe; use their IDs id|")
 		me.enter("login bob", "the token determines the user")
 
 		for key, member := range map[string]string{"k": "id|aB", "K": "id|Ab"} {
@@ -83,8 +88,33 @@ func TestCommands_HostUsers(t *testing.T) {
 			}
 		}
 		me.enter("members #K", "Abe <id|Ab>")
-		me.enter("send #Ada_Byron six", "sent #Ada_Byron:1")
-		me.enter("rooms", "#Ada_Byron ")
+		me.enter("rooms", "#Ada_Byron@r")
+	})
+}
+
+// TestCommands_SameLabel: a display name never decides which room a command
+// means, because other users choose it.
+func TestCommands_SameLabel(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := chattest.New(t, 1, chattest.WithOptions(withHostUsers), chattest.WithLogin(client.WithToken))
+		me := newHostUser(t, c, "id|me")
+		abe := newHostUser(t, c, "id|Ab")
+		newOrder := func(key string) string {
+			order := admin.Room{Key: key, Members: []string{"id|me", "id|Ab"}}
+			return "#Abe@" + must.Get(c.Nodes[0].Admin().EnsureRoom(t.Context(), order)).ID
+		}
+		first, second := newOrder("order:1"), newOrder("order:2")
+
+		me.enter("send "+first+" one", "sent "+first+":1")
+		me.enter("send "+second+" two", "sent "+second+":1")
+		me.enter("archive "+first, "")
+		me.enter("edit "+first+":1 three", "edited")
+		me.enter("messages #order:1", "three")
+		me.enter("messages #order:2", "two")
+
+		abe.enter("create Abe", "you are in #abe")
+		me.enter("send #Abe secret", "not a member")
+		me.enter("join #Abe", "you are in #abe")
 	})
 }
 
