@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 
 const script = readFileSync(new URL("../ui/dist/client.js", import.meta.url), "base64");
-const { Client, Mirror, toRoom } = await import(`data:text/javascript;base64,${script}`);
+const { Client, Mirror, threadKey, toRoom, toThread } = await import(`data:text/javascript;base64,${script}`);
 
 const connect = (user, options) => new Client({ endpoints: [process.argv[2]], token: user, ...options });
 const [ada, ben] = [connect("ada"), connect("ben")];
@@ -228,10 +228,29 @@ async function testLateStream() {
   mirror.close();
 }
 
+// A program can watch a thread without following it or watching its room.
+async function testRootOfWatchedThread() {
+  const roomId = await createRoom("roots");
+  const dora = connect("dora");
+  await dora.rooms.joinRoom({ room: { case: "name", value: "roots" } });
+  const { seq } = (await dora.messages.send({ target: toRoom(roomId), text: "root" })).receipt;
+  await ben.messages.send({ target: toThread(roomId, seq), text: "reply" });
+
+  const mirror = await openMirror(ada);
+  const key = threadKey({ roomId, seq });
+  mirror.watch(key);
+  await until(() => assert.equal(mirror.get(key).root.text, "root"));
+
+  await ada.accounts.blockAccount({ user: "dora" });
+  await until(() => assert.equal(mirror.get(key).root, undefined));
+  mirror.close();
+}
+
 await testLatePage(await testWindow());
 await testLateEvents();
 await testMassHiding();
 await testBadge();
 await testSharedStorage();
 await testLateStream();
+await testRootOfWatchedThread();
 process.exit(); // the closed tabs would retry their calls for 30 seconds

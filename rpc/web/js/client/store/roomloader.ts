@@ -115,7 +115,7 @@ export class RoomLoader {
 
   /** reloadRoots reads the root messages that are loaded or requested again. */
   reloadRoots() {
-    this.#loadRootsLater(this.#store.threads.filter(this.#needsRoot));
+    this.#loadRootsLater(this.#store.allThreads().filter(this.#needsRoot));
   }
 
   /** loadRoot reads the root of a followed thread that the program opens. */

@@ -279,6 +279,11 @@ export class RoomStore {
     return [...this.#rooms.values()].filter((r) => match(r.room));
   }
 
+  /** Unlike threads, allThreads includes those that the user only watches. */
+  allThreads(): MirroredRoom[] {
+    return this.#select((room) => !!room.threadRoot);
+  }
+
   selectThreads(roomId: string): MirroredRoom[] {
     return this.#select((room) => room.threadRoot?.roomId === roomId);
   }
