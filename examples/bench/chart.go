@@ -4,6 +4,7 @@ package main
 
 import (
 	"slices"
+	"strings"
 
 	"example.com/chat/examples/bench/internal/harness"
 	"example.com/chat/examples/internal/chart"
@@ -64,7 +65,14 @@ var charts = map[string]profileChart{
 	},
 }
 
-// draw returns the SVG for the results of a profile, which are not empty.
+// canDraw reports whether the results of a profile contain points for the chart.
+func (c profileChart) canDraw(all results) bool {
+	return slices.ContainsFunc(all, func(r result) bool {
+		return !c.isByMinute || strings.HasPrefix(r.figure, harness.MinutePrefix)
+	})
+}
+
+// draw returns the SVG for the results of a profile. See canDraw.
 func (c profileChart) draw(p harness.Profile, all results) string {
 	if c.isByMinute {
 		return c.drawMinutes(p, all)

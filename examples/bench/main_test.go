@@ -95,6 +95,7 @@ func TestChart_FewResults(t *testing.T) {
 		assert.NoError(t, err)
 		figure := chart.panels[0].figure
 		if chart.isByMinute {
+			assert.False(t, chart.canDraw(results{{series: series{name, 1, "chat", figure}}}), "without a minute")
 			figure = harness.InMinute(figure, 1)
 		}
 

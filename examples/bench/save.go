@@ -44,7 +44,7 @@ func (c *comparison) saveResults() error {
 	}
 
 	for _, p := range harness.Profiles {
-		if chart, ok := charts[p.Name]; ok && len(c.results.of(p.Name)) > 0 {
+		if chart, ok := charts[p.Name]; ok && chart.canDraw(c.results.of(p.Name)) {
 			svg := chart.draw(p, c.results.of(p.Name))
 			if err := os.WriteFile(filepath.Join(c.save, p.Name+".svg"), []byte(svg), 0o644); err != nil {
 				return err

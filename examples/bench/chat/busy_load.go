@@ -145,18 +145,21 @@ func (b *busy) arrive(ctx context.Context) {
 // acknowledged message exactly once.
 func (b *busy) endVisit(ctx context.Context, v *visit) {
 	v.sends.Wait()
-	for place, s := range v.sessions {
-		err := harness.Retry(ctx, time.Second, func(context.Context) error { return s.check(v.acknowledged[place]) })
-		s.leave()
 
-		b.mu.Lock()
-		b.checked += len(v.acknowledged[place])
-		b.deliveryErr = cmp.Or(b.deliveryErr, err)
-		b.mu.Unlock()
-		if err != nil { // one failure has taken long enough
-			return
+	var err error
+	checked := 0
+	for place, s := range v.sessions {
+		if err == nil { // each failure takes two minutes
+			err = harness.Retry(ctx, time.Second, func(context.Context) error { return s.check(v.acknowledged[place]) })
+			checked += len(v.acknowledged[place])
 		}
+		s.leave()
 	}
+
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.checked += checked
+	b.deliveryErr = cmp.Or(b.deliveryErr, err)
 }
 
 func (b *busy) countRejection(reason string) {

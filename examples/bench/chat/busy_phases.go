@@ -16,6 +16,7 @@ import (
 	"example.com/chat/examples/bench/internal/harness"
 	"example.com/chat/fsm/bucket"
 	"example.com/chat/fsm/offline"
+	"example.com/chat/rpc/admin"
 	"example.com/chat/rpc/adminpb"
 	"example.com/chat/rpc/chatpb"
 )
@@ -334,9 +335,17 @@ func (b *busy) measureIdle(ctx context.Context) error {
 }
 
 // measureRestore kills all nodes, and reports the time until a node that was
-// restored from their bucket serves the last room of the fill.
+// restored from their bucket serves the room that they have created last.
 func (b *busy) measureRestore(ctx context.Context) error {
 	b.ShowProgress("restoring the backup")
+	last := admin.Room{Key: "last"}
+	if _, err := b.operator.EnsureRoom(ctx, last); err != nil {
+		return err
+	}
+	if err := b.awaitUpload(ctx); err != nil {
+		return err
+	}
+
 	b.KillAll()
 	files, err := bucket.OpenDir(bucketDir(b.Job))
 	if err != nil {
@@ -356,10 +365,21 @@ func (b *busy) measureRestore(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if _, err = node.Admin().RoomByKey(ctx, roomName(len(b.roomIDs)-1)); err == nil {
+	if _, err = node.Admin().RoomByKey(ctx, last.Key); err == nil {
 		b.AddFigure("restore and start, s", time.Since(start).Seconds())
 	}
 	return errors.Join(err, node.Close())
+}
+
+// awaitUpload waits until the backup contains all changes.
+func (b *busy) awaitUpload(ctx context.Context) error {
+	return harness.Retry(ctx, time.Minute, func(ctx context.Context) error {
+		status, err := b.operator.Status(ctx)
+		if err == nil && status.Backup.Age > 0 {
+			return errors.New("the backup is behind")
+		}
+		return err
+	})
 }
 
 // notifyNobody is a sink that looks for recipients, as one for push would.

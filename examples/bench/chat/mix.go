@@ -169,6 +169,7 @@ func typeAndSend(
 func measureHighestRate(
 	ctx context.Context, c *harness.Cluster, low, high float64, measure func(rate float64) (harness.Timed, error),
 ) (float64, error) {
+	floor, ceiling := low, high
 	for range mixBisections {
 		rate := math.Sqrt(low * high)
 		timed, err := measure(rate)
@@ -187,6 +188,9 @@ func measureHighestRate(
 		}
 	}
 
+	if low == floor || high == ceiling {
+		return 0, fmt.Errorf("the highest rate is not between %.0f and %.0f a second", floor, ceiling)
+	}
 	c.AddFigure(fmt.Sprintf("highest rate with a p99 below %d ms, per second", mixLimit.Milliseconds()), low)
 	return low, nil
 }
