@@ -20,7 +20,7 @@ func main() {
 		DataDir: "data/quickstart/http",
 
 		// Every user can list all users and public rooms. To hide users from
-		// each other, as in a shop, set an Authenticator instead.
+		// each other, use your own login (Options.Authenticator) instead.
 		PublicDirectory: true,
 	})
 	if err != nil {
