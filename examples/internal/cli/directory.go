@@ -3,7 +3,6 @@ package cli
 import (
 	"cmp"
 	"context"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -124,7 +123,9 @@ func (p printer) placeName(r client.Room) string {
 	case p.json:
 		return placeName(r)
 	case r.Key != "":
-		return p.directory.keyedRoomName(r)
+		name := p.directory.keyedRoomName(r)
+		p.names.add(name) // a printed object has only the key
+		return name
 	case r.Peer != "" && p.directory != nil:
 		return p.directory.placeName(r)
 	}
@@ -144,7 +145,7 @@ func (d *directory) keyedRoomName(r client.Room) string {
 	if label == "" {
 		return roomMark + r.ID
 	}
-	return roomMark + label + "@" + r.ID
+	return labelRoom(label, r)
 }
 
 // displayNames is displayName for several users. A nil directory returns ids.
@@ -159,18 +160,13 @@ func (d *directory) displayNames(ids []string) (names []string) {
 	return names
 }
 
-// labeledRoom matches the results of keyedRoomName that have a label.
-var labeledRoom = regexp.MustCompile(`^#.*@(r[1-9]\d*)$`)
-
-// cutLabel turns #Ada_Byron@r7 into #r7, and returns other names unchanged.
-func cutLabel(name string) string {
-	return labeledRoom.ReplaceAllString(name, roomMark+"$1")
-}
-
 // placeName returns the display name of the peer in a direct room as one word,
 // so that commands accept it.
 func (d *directory) placeName(r client.Room) string {
-	return cmp.Or(toWord(d.displayName(r.Peer)), r.Peer)
+	if word := toWord(d.displayName(r.Peer)); word != "" {
+		return escapeName(word, r)
+	}
+	return placeName(r)
 }
 
 // toWord turns a display name into one argument of a command.

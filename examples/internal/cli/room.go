@@ -26,12 +26,40 @@ func placeName(r client.Room) string {
 	case r.Kind == client.Thread:
 		return r.Name // see nameThread
 	case r.Kind != client.DirectRoom:
-		return roomMark + r.Name
+		return escapeName(roomMark+r.Name, r)
 	case r.Peer == "":
 		return r.ID // the account was deleted
+	case strings.HasPrefix(r.Peer, roomMark):
+		return labelRoom(r.Peer, r) // or the user could pose as a room
 	default:
-		return r.Peer
+		return escapeName(r.Peer, r)
 	}
+}
+
+// nameWithID matches the names by which commands find a room through its ID:
+// r7, #r7, and #Ada_Byron@r7.
+var nameWithID = regexp.MustCompile(`^(?:#?|#.*@)(r[1-9]\d*)$`)
+
+// labelRoom returns a name such as #Ada_Byron@r7.
+func labelRoom(label string, r client.Room) string {
+	return roomMark + strings.TrimPrefix(label, roomMark) + "@" + r.ID
+}
+
+// cutLabel turns #Ada_Byron@r7 into #r7, and returns other names unchanged.
+func cutLabel(name string) string {
+	if !strings.HasPrefix(name, roomMark) {
+		return name
+	}
+	return nameWithID.ReplaceAllString(name, roomMark+"$1")
+}
+
+// escapeName adds the ID of a room to a name that would lead to another room.
+// Anybody can call a room r7 or party@r7.
+func escapeName(name string, r client.Room) string {
+	if nameWithID.MatchString(name) {
+		return labelRoom(name, r)
+	}
+	return name
 }
 
 // endsWithNumber matches the ID of a message, which is also the name of its
@@ -80,7 +108,7 @@ func (s *session) findConversation(ctx context.Context, name string) (client.Roo
 // listCandidates lists the rooms that a name may mean. Two users can have the
 // same display name, so an archived room can make such a name ambiguous.
 func (s *session) listCandidates(ctx context.Context, name string) iter.Seq2[client.Room, error] {
-	if s.out.directory == nil || strings.HasPrefix(name, roomMark) {
+	if s.out.directory == nil || strings.HasPrefix(name, roomMark) || nameWithID.MatchString(name) {
 		return s.client.Rooms(ctx)
 	}
 	return concatRooms(s.client.Rooms(ctx), s.client.ArchivedRooms(ctx))
@@ -106,9 +134,10 @@ const maxSearchedRooms = 5000
 // findInList returns the room of a list with a name or an ID, or the zero Room.
 // Case counts only in the IDs and the keys of the application.
 func (s *session) findInList(rooms iter.Seq2[client.Room, error], name string) (client.Room, error) {
+	bare, isRoom := strings.CutPrefix(name, roomMark)
 	var list []client.Room
 	for r, err := range rooms {
-		if err != nil || r.ID == strings.TrimPrefix(name, roomMark) || r.Peer == name {
+		if err != nil || r.ID == bare || (r.Peer == name && !isRoom) {
 			return r, err
 		}
 		list = append(list, r)
@@ -118,7 +147,7 @@ func (s *session) findInList(rooms iter.Seq2[client.Room, error], name string) (
 	}
 
 	directory := s.out.directory
-	if directory != nil && !strings.HasPrefix(name, roomMark) {
+	if directory != nil && !isRoom {
 		var peers []string
 		for _, r := range list {
 			peers = append(peers, r.Peer)
@@ -131,7 +160,7 @@ func (s *session) findInList(rooms iter.Seq2[client.Room, error], name string) (
 		case r.Key != "":
 			return placeName(r) != name
 		case r.Peer != "" && directory != nil:
-			return strings.HasPrefix(name, roomMark) || directory.placeName(r) != name
+			return isRoom || directory.placeName(r) != name
 		default:
 			return !client.SameName(placeName(r), name)
 		}

@@ -92,6 +92,22 @@ func TestCommands_HostUsers(t *testing.T) {
 	})
 }
 
+// TestCommands_UserNamedLikeRoom: a user who is called #staff does not receive
+// the messages for that room.
+func TestCommands_UserNamedLikeRoom(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := chattest.New(t, 1)
+		alice, mallory := newTestUser(t, c), c.Client("#staff")
+		alice.enter("register alice", "registered")
+		must.Get(alice.client.CreateRoom(t.Context(), "staff"))
+		receipt := must.Get(mallory.Send(t.Context(), client.ToUser("alice"), client.Draft{Text: "hello"}))
+
+		alice.enter("", "#staff@"+receipt.RoomID+":1")
+		alice.enter("send #staff secret", "sent #staff:1")
+		alice.enter("reply #staff@"+receipt.RoomID+":1 hello", "sent #staff@"+receipt.RoomID+":2")
+	})
+}
+
 // TestCommands_SameLabel: a display name never decides which room a command
 // means, because other users choose it.
 func TestCommands_SameLabel(t *testing.T) {
@@ -115,6 +131,15 @@ func TestCommands_SameLabel(t *testing.T) {
 		abe.enter("create Abe", "you are in #abe")
 		me.enter("send #Abe secret", "not a member")
 		me.enter("join #Abe", "you are in #abe")
+
+		// A name that contains the ID of another room is only a label, too.
+		for _, name := range []string{second, "#" + strings.TrimPrefix(second, "#Abe@")} {
+			trap := must.Get(abe.client.CreateRoom(t.Context(), strings.TrimPrefix(name, "#")))
+			must.Get(me.client.JoinRoom(t.Context(), trap.Name))
+			shown := "#" + trap.Name + "@" + trap.ID
+			me.enter("/rooms", shown)
+			me.enter("/leave "+shown, "you have left "+shown)
+		}
 	})
 }
 
