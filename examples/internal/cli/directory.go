@@ -117,7 +117,8 @@ func (p printer) userNameWithID(name string) string {
 }
 
 // placeName is like the function placeName, but shows display names in place of
-// the IDs and keys of the application, unless the output is JSON.
+// the IDs and keys of the application, unless the output is JSON. From then on,
+// Tab completes the name of a room with a key.
 func (p printer) placeName(r client.Room) string {
 	switch {
 	case p.json:

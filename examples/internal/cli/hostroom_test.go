@@ -27,7 +27,8 @@ func TestCommands_HostRoom(t *testing.T) {
 		assert.NoError(t, err)
 		assert.NoError(t, alice.client.Archive(ctx, room.ID))
 
-		alice.enter("", "") // discards what the subscription has printed
+		alice.enter("create order", "you are in #order") // it could have the thread #order:4711
+		alice.enter("", "")                              // discards what the subscription has printed
 		alice.enter("/messages #order:4711", "(system): Order placed")
 	})
 }

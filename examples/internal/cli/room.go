@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"example.com/chat/examples/internal/config"
 	"example.com/chat/rpc/client"
 )
 
@@ -62,6 +63,15 @@ func escapeName(name string, r client.Room) string {
 	return name
 }
 
+// escapedName matches the names that escapeName has changed, without roomMark.
+var escapedName = regexp.MustCompile(`^((?:.*@)?r[1-9]\d*)@r[1-9]\d*$`)
+
+// unescapeName returns the name of a room as the cluster knows it: lobby for
+// #lobby, and r2 for #r2@r9.
+func unescapeName(name string) string {
+	return escapedName.ReplaceAllString(strings.TrimPrefix(name, roomMark), "$1")
+}
+
 // endsWithNumber matches the ID of a message, which is also the name of its
 // thread.
 var endsWithNumber = regexp.MustCompile(`.:[1-9]\d*$`)
@@ -72,20 +82,13 @@ var endsWithNumber = regexp.MustCompile(`.:[1-9]\d*$`)
 func (s *session) findConversation(ctx context.Context, name string) (client.Room, error) {
 	name = cutLabel(name)
 	found, err := s.findInList(s.listCandidates(ctx, name), name)
-	if err != nil || found.ID != "" {
+	switch {
+	case err != nil:
 		return found, err
-	}
-
-	if endsWithNumber.MatchString(name) {
-		found, err = s.findThread(ctx, name)
-		// A key such as order:4711 looks like a thread, and its room may be
-		// archived.
-		if errors.Is(err, client.ErrNotMember) || errors.Is(err, client.ErrNoSuchRoom) {
-			if r, err := s.client.RoomByKey(ctx, strings.TrimPrefix(name, roomMark)); err == nil {
-				return r, nil
-			}
-		}
-		return found, err
+	case endsWithNumber.MatchString(name):
+		return s.findThreadOrRoom(ctx, name, found)
+	case found.ID != "":
+		return found, nil
 	}
 
 	// The list of rooms has no threads, so the name may be the ID of a thread.
@@ -103,6 +106,33 @@ func (s *session) findConversation(ctx context.Context, name string) (client.Roo
 		return r, nil // the user has omitted the mark
 	}
 	return found, client.ErrNoSuchRoom
+}
+
+// findThreadOrRoom resolves a name such as #staff:5, which can mean a thread,
+// but also a room, a user or a key. room is the listed room with that name, or
+// the zero Room.
+func (s *session) findThreadOrRoom(ctx context.Context, name string, room client.Room) (client.Room, error) {
+	// The keys and user IDs of the application come first, because users cannot
+	// choose them.
+	if room.Key != "" || (room.Peer == name && s.out.directory != nil) {
+		return room, nil
+	}
+	if archived, err := s.client.RoomByKey(ctx, strings.TrimPrefix(name, roomMark)); err == nil {
+		return archived, nil
+	}
+
+	thread, err := s.findThread(ctx, name)
+	switch {
+	case room.ID == "":
+		return thread, err
+	case err == nil:
+		return client.Room{}, usagef("a thread and a room have the name %s; use %s for the thread, or %s for the room",
+			name, roomMark+thread.ID, roomMark+room.ID)
+	case errors.Is(err, client.ErrNotMember), errors.Is(err, client.ErrNoSuchRoom), errors.As(err, new(config.UsageError)):
+		return room, nil // there is no such thread
+	default:
+		return client.Room{}, err
+	}
 }
 
 // listCandidates lists the rooms that a name may mean. Two users can have the
@@ -173,7 +203,7 @@ func (s *session) findInList(rooms iter.Seq2[client.Room, error], name string) (
 		return list[0], nil
 	default:
 		return client.Room{}, usagef("two rooms have the name %s; use their IDs %s and %s",
-			name, cmp.Or(list[0].Peer, list[0].ID), cmp.Or(list[1].Peer, list[1].ID))
+			name, cmp.Or(list[0].Peer, roomMark+list[0].ID), cmp.Or(list[1].Peer, roomMark+list[1].ID))
 	}
 }
 
@@ -207,7 +237,7 @@ func joinRoom(ctx context.Context, s *session, in arguments) error {
 	case err != nil && !errors.Is(err, client.ErrNotMember):
 		return err
 	case err != nil:
-		r, err = s.client.JoinRoom(ctx, strings.TrimPrefix(in.args[0], roomMark))
+		r, err = s.client.JoinRoom(ctx, unescapeName(in.args[0]))
 	case r.Role == client.RoleInvited:
 		r, err = s.client.AcceptInvitation(ctx, r.ID)
 	case r.Archived:

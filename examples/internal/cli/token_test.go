@@ -108,6 +108,41 @@ func TestCommands_UserNamedLikeRoom(t *testing.T) {
 	})
 }
 
+// TestCommands_NamedLikeThread: a room or a user with the name of a thread does
+// not take the place of that thread.
+func TestCommands_NamedLikeThread(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx := t.Context()
+		c := chattest.New(t, 1)
+		alice, mallory := newTestUser(t, c), c.Client("bob:1")
+		alice.enter("register alice", "registered")
+		c.Client("bob")
+
+		trap := must.Get(mallory.CreateRoom(ctx, "staff:1"))
+		must.Get(alice.client.JoinRoom(ctx, trap.Name))
+		must.Get(alice.client.CreateRoom(ctx, "staff"))
+		alice.enter("send #staff root", "sent #staff:1")
+		alice.enter("send #staff:1 hello", "sent #staff:1:1") // there is no thread yet
+
+		alice.enter("thread #staff:1 first", "sent #staff:1:1")
+		thread := must.Get(alice.findThread(ctx, "#staff:1"))
+		alice.enter("send #staff:1 secret", "use #"+thread.ID+" for the thread, or #"+trap.ID+" for the room")
+		alice.enter("send #"+thread.ID+" secret", "sent #"+thread.ID+":2")
+		alice.enter("messages #"+trap.ID, "hello")
+
+		must.Get(mallory.Send(ctx, client.ToUser("alice"), client.Draft{Text: "hello"}))
+		alice.enter("send bob root", "sent bob:1")
+		alice.enter("thread bob:1 first", "sent bob:1:1")
+		alice.enter("reply bob:1:1 secret", "a thread and a room have the name bob:1")
+
+		alice.enter("create staff:123456789012345678901", "you are in")
+		alice.enter("/send #staff:123456789012345678901 hello", "alice: hello") // no message has that number
+
+		must.Get(mallory.CreateRoom(ctx, "party@r99"))
+		alice.enter("/join party@r99", "you are in #party@r99@r")
+	})
+}
+
 // TestCommands_SameLabel: a display name never decides which room a command
 // means, because other users choose it.
 func TestCommands_SameLabel(t *testing.T) {
@@ -121,6 +156,8 @@ func TestCommands_SameLabel(t *testing.T) {
 		}
 		first, second := newOrder("order:1"), newOrder("order:2")
 
+		me.enter("rooms", first)
+		assert.SliceContains(t, me.out.names.all(), first, "Tab completes the name")
 		me.enter("send "+first+" one", "sent "+first+":1")
 		me.enter("send "+second+" two", "sent "+second+":1")
 		me.enter("archive "+first, "")
@@ -135,9 +172,9 @@ func TestCommands_SameLabel(t *testing.T) {
 		// A name that contains the ID of another room is only a label, too.
 		for _, name := range []string{second, "#" + strings.TrimPrefix(second, "#Abe@")} {
 			trap := must.Get(abe.client.CreateRoom(t.Context(), strings.TrimPrefix(name, "#")))
-			must.Get(me.client.JoinRoom(t.Context(), trap.Name))
 			shown := "#" + trap.Name + "@" + trap.ID
-			me.enter("/rooms", shown)
+			me.enter("/rooms "+trap.Name, shown)
+			me.enter("/join "+shown, "you are in "+shown)
 			me.enter("/leave "+shown, "you have left "+shown)
 		}
 	})
