@@ -189,7 +189,8 @@ func measureHighestRate(
 	}
 
 	if low == floor || high == ceiling {
-		return 0, fmt.Errorf("the highest rate is not between %.0f and %.0f a second", floor, ceiling)
+		return 0, fmt.Errorf("the highest rate is not between %.0f and %.0f a second; "+
+			"run on an idle machine, or widen this range in the profile's constants", floor, ceiling)
 	}
 	c.AddFigure(fmt.Sprintf("highest rate with a p99 below %d ms, per second", mixLimit.Milliseconds()), low)
 	return low, nil
