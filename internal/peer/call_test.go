@@ -474,6 +474,28 @@ func TestCalls_NodeReturns(t *testing.T) {
 	})
 }
 
+// The leader calls a node that has moved at both addresses. Neither call may
+// end the other one.
+func TestCalls_TwoAddresses(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		slowly := func() nodeinfo.Info {
+			time.Sleep(time.Second)
+			return nodeinfo.Info{ID: "b"}
+		}
+		_, a, _ := newCallPair(t, fakeReplica{}, fakeMembership{self: slowly})
+		result := make(chan error)
+		go func() {
+			_, err := a.Probe(withTimeout(t, time.Minute), "b", "b")
+			result <- err
+		}()
+		synctest.Wait()
+
+		_, err := a.Probe(withTimeout(t, time.Minute), "b", "elsewhere")
+		assert.Error(t, err)
+		assert.NoError(t, <-result)
+	})
+}
+
 // Calls follow a node to a new address. Another node at its old address is not
 // mistaken for it.
 func TestCalls_NodeMoves(t *testing.T) {
