@@ -2,7 +2,6 @@ package membership
 
 import (
 	"context"
-	"errors"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -80,28 +79,6 @@ func TestUpdateLoop_WaitsForSnapshot(t *testing.T) {
 	})
 }
 
-// TestCheckReplaceable_UnknownAddress: a server whose address another node has
-// taken gets its new address immediately. Another node with its ID does not
-// replace it immediately, because the server may run.
-func TestCheckReplaceable_UnknownAddress(t *testing.T) {
-	m := New(Options{Self: nodeinfo.Info{ID: "a", ServerID: "a"}, Peers: &unreachable{}, Logger: zap.NewNop()})
-	old := nodeinfo.Server{ID: "b", ServerID: "b/1", Voter: true}
-	if err := m.checkReplaceable(t.Context(), old, nodeinfo.Info{ID: "b", ServerID: "b/1", Address: "b:2"}); err != nil {
-		t.Errorf("the same server: %v", err)
-	}
-	err := m.checkReplaceable(t.Context(), old, nodeinfo.Info{ID: "b", ServerID: "b/2", Address: "b:3"})
-	if !errors.Is(err, chaterr.ErrNodeIDTaken) {
-		t.Errorf("another server: %v", err)
-	}
-}
-
-// unreachable is a network in which no node responds.
-type unreachable struct{ Peers }
-
-func (unreachable) Probe(context.Context, string, string) (nodeinfo.Info, error) {
-	return nodeinfo.Info{}, errors.New("no answer")
-}
-
 // TestRequestJoin_OldMetadata: gossip sends the news for a node ID to only one
 // of two copies. The other one must ask the nodes of its cluster even if they
 // were not members in their last metadata, because only their response stops
@@ -121,6 +98,38 @@ func TestRequestJoin_OldMetadata(t *testing.T) {
 			t.Errorf("with a node of cluster %q: got %v", clusterID, err)
 		}
 	}
+}
+
+// askedPeers are members that reject each request to join, except for those that
+// are silent.
+type askedPeers struct {
+	Peers
+	rejections atomic.Int32
+}
+
+func (p *askedPeers) Join(ctx context.Context, id, _ string, _ nodeinfo.Info, _ bool) (string, error) {
+	if strings.HasPrefix(id, "silent") {
+		<-ctx.Done()
+		return "", ctx.Err()
+	}
+	p.rejections.Add(1)
+	return "", chaterr.ErrNodeIDTaken
+}
+
+// TestAskMembers_SilentMembers: a node does not wait for members that have
+// vanished, and asks nobody else once the leader has decided.
+func TestAskMembers_SilentMembers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		peers := new(askedPeers)
+		m := New(Options{Raft: new(joiningNode), Peers: peers, Store: &memoryStore{}, Logger: zap.NewNop()})
+		members := []nodeinfo.Info{{ID: "silent1"}, {ID: "silent2"}, {ID: "b"}, {ID: "silent3"}, {ID: "c"}}
+
+		start := time.Now()
+		_, err := m.askMembers(t.Context(), members)
+		assert.IsError(t, err, chaterr.ErrNodeIDTaken)
+		assert.Equal(t, 2*joinInterval, time.Since(start))
+		assert.Equal(t, 1, peers.rejections.Load())
+	})
 }
 
 // followerOfB is a follower whose leader has the address b:1 in the

@@ -60,7 +60,8 @@ func (m *Membership) raiseLevel(ctx context.Context, level uint32, cause ...zap.
 		return err
 	}
 
-	if err := m.lockConfig(ctx); err != nil { // keeps servers with a lower level out
+	_, newest, err := m.lockConfig(ctx) // keeps servers with a lower level out
+	if err != nil {
 		return err
 	}
 	defer m.unlockConfig()
@@ -68,8 +69,8 @@ func (m *Membership) raiseLevel(ctx context.Context, level uint32, cause ...zap.
 	if m.options.Raft.Level() >= level {
 		return nil
 	}
-	if _, newest, err := m.options.Raft.Servers(); err != nil || newest != version {
-		return fmt.Errorf("%w: the cluster's servers have changed in the meantime", chaterr.ErrNoLeader)
+	if newest != version {
+		return errServersChanged
 	}
 
 	// A caller that gives up must not release the lock before the level has

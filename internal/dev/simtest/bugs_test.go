@@ -41,7 +41,7 @@ func TestSimulation_FindsBugs(t *testing.T) {
 		edit("membership/contact.go", "c.unanswered > 0 || c.info.Draining\n", "c.unanswered > 0\n"),
 		edit("membership/contact.go", "isNewLeader && !hasDrainingVoter(servers, contacts)", "isNewLeader"),
 		edit("membership/membership.go", "return handoverInterval", "return updateInterval"),
-		edit("membership/membership.go", "HandleElection() { m.triggerUpdate() }", "HandleElection() {}"),
+		edit("membership/membership.go", "another leader\n\tm.triggerUpdate()", "another leader"),
 	)
 	alternates := append(edit("rpc/client/endpoints.go", "if timedOut || now.Sub(start) >= steadyRetryDelay {", "if false {"),
 		edit("rpc/client/endpoints.go", "return ep.isDown || ep.isSilent", "return false")...)
