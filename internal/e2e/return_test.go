@@ -10,6 +10,8 @@ import (
 
 	"example.com/chat"
 	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/internal/dev/must"
+	"example.com/chat/membership/cluster"
 	"example.com/chat/rpc/chattest"
 )
 
@@ -59,6 +61,53 @@ func TestReturn_Together(t *testing.T) {
 					assert.NoError(t, n.Ready(ctx), "%s", n.Name)
 				}
 				t.Logf("ready after %v", time.Since(start))
+			})
+		})
+	}
+}
+
+// TestReturn_Diagnose: nobody is advised to start a node that is asking to join.
+func TestReturn_Diagnose(t *testing.T) {
+	heavy.OrRace(t)
+	t.Parallel()
+	for name, tt := range map[string]struct {
+		isReplica, isEmpty bool
+		want               []cluster.Code
+	}{
+		"a voter with its disk":    {false, false, []cluster.Code{cluster.WaitingForNodes}},
+		"a voter without its disk": {false, true, []cluster.Code{cluster.NoFailureTolerated, cluster.WaitingForNodes}},
+		"a read replica":           {true, true, []cluster.Code{cluster.WaitingForNodes}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := chattest.New(t, 3)
+				leader := c.Leader()
+				n := c.Others(leader)[0]
+				if tt.isReplica {
+					n = c.Add(func(o *chat.Options) { o.ReadReplica = true })
+					c.WaitStable()
+				}
+
+				n.Kill()
+				if tt.isEmpty {
+					n.Wipe()
+				}
+				n.Move("elsewhere")
+				n.Restart()
+				time.Sleep(5 * time.Second)
+
+				for _, asked := range c.Others(n) {
+					var codes []cluster.Code
+					for _, f := range must.Get(asked.Admin().Diagnose(within(t, time.Minute))).Findings {
+						codes = append(codes, f.Code)
+						assert.NotContains(t, f.Fix, "start ")
+					}
+					assert.Equal(t, tt.want, codes)
+				}
+				assert.Contains(t, findingText(leader, "WAITING_FOR_NODES"), "is running at "+n.Addr)
+
+				c.WaitStable()
+				assert.Zero(t, findingText(leader, "WAITING_FOR_NODES"))
 			})
 		})
 	}

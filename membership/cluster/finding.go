@@ -63,6 +63,8 @@ const (
 const (
 	// WaitingForNodes means that a new node has not yet found the nodes with
 	// which it forms or joins a cluster, or the leader that sends it the data.
+	// It also reports a node that has returned at a new address or with an empty
+	// data directory, until the leader has admitted that node.
 	WaitingForNodes Code = "WAITING_FOR_NODES"
 	// SetupWrong means that other nodes respond, but that a mistake keeps a new
 	// node from forming or joining a cluster, such as a missing BootstrapExpect.

@@ -102,8 +102,11 @@ func (r *Reporter) diagnoseCluster(ctx context.Context) cluster.Status {
 		return f.Code == cluster.DeadServer && slices.ContainsFunc(s.Servers, hasStopped)
 	})
 
-	var silentVoters []string
+	var silentVoters, joining []string
 	for i, server := range s.Servers {
+		if isJoining(s.Findings, server.ID) {
+			joining = append(joining, server.ID)
+		}
 		isDead := func(f cluster.Finding) bool { return f.Code == cluster.DeadServer && f.Node == server.ID }
 		isInDoubt := s.Role != cluster.Leader || slices.ContainsFunc(s.Findings, isDead)
 		if isInDoubt && !reaches(server.ID) {
@@ -120,7 +123,7 @@ func (r *Reporter) diagnoseCluster(ctx context.Context) cluster.Status {
 		s.Findings = slices.DeleteFunc(s.Findings, func(f cluster.Finding) bool {
 			return namesUnresponsiveVoters(f) || (f.Code == cluster.DeadServer && slices.Contains(silentVoters, f.Node))
 		})
-		s.Findings = slices.Insert(s.Findings, 0, membership.NewNoQuorumFinding(s.Voters, silentVoters))
+		s.Findings = slices.Insert(s.Findings, 0, membership.NewNoQuorumFinding(s.Voters, silentVoters, joining))
 	}
 
 	s.FailuresTolerated = min(s.FailuresTolerated, max(answering-s.Voters/2-1, -1))
@@ -253,6 +256,10 @@ func collectFindings(
 
 	findings := slices.Clone(known)
 	for _, f := range all {
+		if f.Code == cluster.AddressWrong && isJoining(known, f.Node) {
+			continue // the node has left that address
+		}
+
 		nobodyReaches := !answered[f.Node] && failedConnections[f.Node] == len(answered)
 		if f.Code == cluster.AddressWrong && strings.Contains(f.Text, nodeinfo.SecretsDiffer) {
 			f = finding.Warning(cluster.SecretsDiffer, "", f.Text,
@@ -271,6 +278,14 @@ func collectFindings(
 		}
 	}
 	return sortByUrgency(findings)
+}
+
+// isJoining reports whether a finding says that a node is running, and is waiting
+// to join.
+func isJoining(findings []cluster.Finding, id string) bool {
+	return slices.ContainsFunc(findings, func(f cluster.Finding) bool {
+		return f.Code == cluster.WaitingForNodes && f.Node == id
+	})
 }
 
 // namesUnresponsiveVoters reports whether a finding already says which voters

@@ -103,6 +103,20 @@ func TestStatus_NoLeader(t *testing.T) {
 	}
 }
 
+// TestFindEmergencies_JoiningNode: a node that is asking a leader to admit it
+// needs neither a start nor a recovery.
+func TestFindEmergencies_JoiningNode(t *testing.T) {
+	s := cluster.Status{Leader: "n1", Servers: []cluster.Server{{ID: "n1", Alive: true}, {ID: "n2"}}}
+	if got := findEmergencies(s); len(got) != 1 || got[0] != oneLost {
+		t.Errorf("while n2 is down: got %v", got)
+	}
+
+	s.Findings = []cluster.Finding{{Code: cluster.WaitingForNodes, Node: "n2"}}
+	if got := findEmergencies(s); len(got) > 0 {
+		t.Errorf("while n2 is asking to join: got %v", got)
+	}
+}
+
 // TestStatus_NoLeaderAndNoCertainReason: status advises starting nodes only if
 // some do not respond, and diagnose does not send the operator back to status.
 func TestStatus_NoLeaderAndNoCertainReason(t *testing.T) {

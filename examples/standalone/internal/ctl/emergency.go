@@ -29,13 +29,18 @@ var (
 
 // findEmergencies returns the emergencies that can be the cause of a status.
 func findEmergencies(s cluster.Status) []emergency {
-	isMissing := func(v cluster.Server) bool { return !v.Alive && !v.Leaving && !v.Stopped }
+	isMissing := func(v cluster.Server) bool {
+		isJoining := func(f cluster.Finding) bool { return f.Code == cluster.WaitingForNodes && f.Node == v.ID }
+		return !v.Alive && !v.Leaving && !v.Stopped && !slices.ContainsFunc(s.Findings, isJoining)
+	}
+	isWaiting := s.Leader == "" && hasFinding(s.Findings, cluster.WaitingForNodes)
+
 	switch {
 	case hasFinding(s.Findings, cluster.SplitBrain), hasFinding(s.Findings, cluster.ClusterReplaced):
 		return nil // the data may be in another cluster
 	case hasFinding(s.Findings, cluster.NoQuorum):
 		return []emergency{quorumLost}
-	case hasFinding(s.Findings, cluster.WaitingForNodes), hasFinding(s.Findings, cluster.SetupWrong):
+	case isWaiting, hasFinding(s.Findings, cluster.SetupWrong):
 		return []emergency{quorumLost, allLost} // a waiting node knows nothing of the others' disks
 	case s.Leader != "" && slices.ContainsFunc(s.Servers, isMissing):
 		return []emergency{oneLost}
