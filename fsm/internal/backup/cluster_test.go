@@ -57,6 +57,7 @@ type fakeCluster struct {
 	clock    time.Duration // how far the clock is ahead, without effect on expiry
 	pending  uint64        // the last entries, of which the nodes lack the commit
 	lowDisk  bool          // which fails each snapshot
+	hidden   time.Time     // listings lack the bases that began later, unless it is zero
 }
 
 // fakeNode implements Replica, State and OwnedBucket.

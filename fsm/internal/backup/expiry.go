@@ -42,7 +42,8 @@ func (k *keeper) expire(ctx context.Context, own []Base) (left []Base, err error
 
 	record := &k.reader.record
 	record.Good = slices.DeleteFunc(record.Good, func(key string) bool {
-		return !slices.ContainsFunc(all, func(s Base) bool { return s.doneKey() == key })
+		isListed := slices.ContainsFunc(all, func(s Base) bool { return s.doneKey() == key })
+		return !isListed && !k.isRecent(key)
 	})
 
 	left = slices.Clone(own)

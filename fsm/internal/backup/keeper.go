@@ -216,7 +216,7 @@ func (k *keeper) pass(ctx context.Context) error {
 	var baseErr, filesErr error
 	switch {
 	case k.isBaseDue(newest):
-		baseErr = k.writeBase(ctx, false)
+		_, baseErr = k.writeBase(ctx, false)
 	case readErr == nil && k.isShortcutDue(bases):
 		baseErr = k.writeShortcut(ctx)
 	}
@@ -351,19 +351,19 @@ func (k *keeper) reportOldest(bases []Base) {
 
 // writeBase stores a copy of the present state, as the new anchor or as a
 // shortcut.
-func (k *keeper) writeBase(ctx context.Context, isShortcut bool) (err error) {
+func (k *keeper) writeBase(ctx context.Context, isShortcut bool) (_ Base, err error) {
 	start := time.Now()
 	defer func() { k.rest(time.Since(start), err) }()
 
 	before := k.progress.get()
 	if err := k.confirmLeadership(ctx); err != nil {
-		return err
+		return Base{}, err
 	}
 
 	k.BeforeBase(ctx)
 	applied := k.Replica.Applied()
 	if err := k.Replica.Snapshot(); err != nil {
-		return fmt.Errorf("take a snapshot: %w", err)
+		return Base{}, fmt.Errorf("take a snapshot: %w", err)
 	}
 
 	size, _ := k.State.SnapshotSpace()
@@ -384,7 +384,7 @@ func (k *keeper) writeBase(ctx context.Context, isShortcut bool) (err error) {
 		return p, err
 	})
 	if err != nil {
-		return err
+		return Base{}, err
 	}
 
 	k.progress.update(func(s *progressState) {
@@ -399,7 +399,7 @@ func (k *keeper) writeBase(ctx context.Context, isShortcut bool) (err error) {
 	}
 	k.Logger.Info("wrote a base",
 		zap.Uint64("entry", base.Index), zap.Int64("bytes", base.Size), zap.Duration("took", time.Since(start)))
-	return nil
+	return base, nil
 }
 
 // baseBucket is the bucket for the objects of a base. A base can take hours, so

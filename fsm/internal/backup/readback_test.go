@@ -275,11 +275,29 @@ func TestReadBack_ReversedListing(t *testing.T) {
 
 func (n *fakeNode) List(ctx context.Context, prefix, after string) iter.Seq2[bucket.Object, error] {
 	if !locked(n.cluster, func() bool { return n.cluster.reverses }) {
-		return n.Memory.List(ctx, prefix, after)
+		return n.listVisible(ctx, prefix, after)
 	}
 	return func(yield func(bucket.Object, error) bool) {
 		for _, o := range slices.Backward(collect(n.Memory.List(ctx, prefix, after))) {
 			if !yield(o, nil) {
+				return
+			}
+		}
+	}
+}
+
+// listVisible lists the objects, except for those of hidden bases.
+func (n *fakeNode) listVisible(ctx context.Context, prefix, after string) iter.Seq2[bucket.Object, error] {
+	hidden := locked(n.cluster, func() time.Time { return n.cluster.hidden })
+	if hidden.IsZero() {
+		return n.Memory.List(ctx, prefix, after)
+	}
+
+	return func(yield func(bucket.Object, error) bool) {
+		for o, err := range n.Memory.List(ctx, prefix, after) {
+			s, isBase := parseBaseKey(n.cluster.id, o.Key)
+			isHidden := isBase && s.Start.After(hidden)
+			if !isHidden && !yield(o, err) {
 				return
 			}
 		}

@@ -61,6 +61,11 @@ func (k *keeper) isShortcutDue(bases []Base) bool {
 		return false
 	}
 
+	// The listing may lack the last shortcut of the former leader.
+	if slices.ContainsFunc(k.reader.record.Good, k.isRecent) {
+		return false
+	}
+
 	// If the bucket rejects deletions, shortcuts must not fill it.
 	_, shortcuts := k.findAnchor(bases)
 	unfinished := len(bases) - len(completeBases(bases))
@@ -76,23 +81,45 @@ func (k *keeper) isShortcutDue(bases []Base) bool {
 	return cost >= max(int64(k.ShortcutInterval/uploadInterval), newest.Size/baseBytesPerObject)
 }
 
+// isRecent reports whether a key is that of one of this cluster's bases that
+// began less than an interval ago.
+func (k *keeper) isRecent(key string) bool {
+	s, ok := parseBaseKey(k.clusterID, key)
+	return ok && k.age(s) < k.ShortcutInterval
+}
+
 // writeShortcut stores a shortcut, unless the keeper must still rest. The error
 // of the last attempt lasts until the next one, so that it causes a finding.
 func (k *keeper) writeShortcut(ctx context.Context) error {
 	if time.Now().Before(k.nextShortcut) {
 		return k.lastBaseErr
 	}
-	return k.writeBase(ctx, true)
+
+	base, err := k.writeBase(ctx, true)
+	if err != nil {
+		return err
+	}
+
+	// The read-back adds the shortcut to the record, where the next leader finds
+	// it without a listing. After an error, the next pass reads it again.
+	_ = k.reader.readShortcut(ctx, base)
+	return nil
 }
 
 // rest delays the next shortcut after an attempt to write a base. The backup
 // works without shortcuts, so slow or failing ones must not keep the leader
-// busy. While they fail, the pause doubles up to an hour.
+// busy. After a success, the pause lasts at least for the rest of the interval,
+// because a listing may not show the base yet. While attempts fail, the pause
+// doubles up to an hour.
 func (k *keeper) rest(took time.Duration, err error) {
 	pause := baseRestFactor * took
-	if s := k.progress.get(); err != nil && s.baseErr != nil {
+	switch s := k.progress.get(); {
+	case err == nil:
+		pause = max(pause, k.ShortcutInterval-took)
+	case s.baseErr != nil:
 		pause = max(pause, min(time.Since(s.baseErrSince), maxPassInterval))
 	}
+
 	k.nextShortcut = time.Now().Add(pause)
 	k.lastBaseErr = err
 }

@@ -158,6 +158,41 @@ func TestShortcuts_Slow(t *testing.T) {
 	})
 }
 
+// A listing that lacks the new shortcuts makes no further ones due.
+func TestShortcuts_ListingLags(t *testing.T) {
+	events := map[string]func(*fakeCluster){
+		"one leader": func(*fakeCluster) {},
+		"elections":  func(c *fakeCluster) { c.elect(c.nodes[c.term%2]) },
+		"restarts":   (*fakeCluster).restart,
+		"unreadable shortcuts": func(c *fakeCluster) {
+			c.bucket.Intercept(func(_ context.Context, call buckettest.Call) error {
+				if call.Method == "Open" && strings.Contains(call.Key, "/part-") {
+					return errDown
+				}
+				return nil
+			})
+		},
+	}
+	for name, event := range events {
+		t.Run(name, func(t *testing.T) {
+			withShortcuts(t, func(t *testing.T, c *fakeCluster) {
+				c.change(func() { c.hidden = time.Now() })
+				for range 15 {
+					c.work(2 * time.Second)
+					event(c)
+				}
+
+				bases := completeBases(c.bases())
+				assert.True(t, len(bases) > 2, "got the bases %+v", bases)
+				for i, s := range bases[1:] {
+					pause := s.Start.Sub(bases[i].Start)
+					assert.True(t, pause >= testInterval, "a base began %v after the last one", pause)
+				}
+			})
+		})
+	}
+}
+
 // Shortcuts that fail are retried with a backoff and reported, and continue by
 // themselves.
 func TestShortcuts_Fail(t *testing.T) {
