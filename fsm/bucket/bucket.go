@@ -55,8 +55,9 @@ type Versioner interface {
 }
 
 // SpaceReporter is an optional interface of a [Bucket] that can become full,
-// such as a [Dir]. A node rejects the uploads of users while little space is
-// free, so that the rest remains for messages and the continuous backup.
+// such as a [Dir]. While little space is free, a node rejects the uploads of
+// users, and skips the base backups that only make a restore faster. So the
+// rest remains for messages and the continuous backup.
 type SpaceReporter interface {
 	// Space returns the free space and the capacity in bytes. Both are 0 if
 	// they are unknown. A node calls it for each 256 KiB of an upload.

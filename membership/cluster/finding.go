@@ -185,7 +185,8 @@ const (
 	BucketKeepsVersions Code = "BUCKET_KEEPS_VERSIONS"
 	// BackupBehind means that changes have waited for the continuous backup for
 	// more than a minute. The loss of all nodes would lose these changes. It
-	// also means that deleted text cannot leave the backup.
+	// can also mean that deleted text cannot leave the backup, or that the
+	// leader lacks the space for the base backups that make a restore faster.
 	BackupBehind Code = "BACKUP_BEHIND"
 	// BackupKeyMissing means that a node lacks the key that encrypts the
 	// backups of its cluster. The node writes no backups and deletes none.

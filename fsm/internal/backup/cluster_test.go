@@ -58,6 +58,7 @@ type fakeCluster struct {
 	pending  uint64        // the last entries, of which the nodes lack the commit
 	lowDisk  bool          // which fails each snapshot
 	hidden   time.Time     // listings lack the bases that began later, unless it is zero
+	space    uint64        // for bases above the bucket's reserve, in bytes; 0 means no limit
 }
 
 // fakeNode implements Replica, State and OwnedBucket.
@@ -187,6 +188,14 @@ func (c *fakeCluster) contents() *buckettest.Memory {
 }
 
 func (c *fakeCluster) bases() []Base { return must.Get(ListBases(c.t.Context(), c.contents(), c.id)) }
+
+// baseBytes returns the size of all bases in the bucket.
+func (c *fakeCluster) baseBytes() (size uint64) {
+	for _, data := range c.bucket.Objects(basePrefix(c.id)) {
+		size += uint64(len(data))
+	}
+	return size
+}
 
 // reach returns the last entry to which the log leads from a base.
 func (c *fakeCluster) reach(s Base) uint64 {
@@ -339,6 +348,14 @@ func (n *fakeNode) WriteBase(w io.Writer) (p store.Position, err error) {
 func (n *fakeNode) Check(context.Context) error {
 	if !locked(n.cluster, func() bool { return n.cluster.isOwner }) {
 		return chaterr.ErrNoBucket
+	}
+	return nil
+}
+
+func (n *fakeNode) CheckSpace(_ context.Context, size uint64) error {
+	space := locked(n.cluster, func() uint64 { return n.cluster.space })
+	if space > 0 && n.cluster.baseBytes()+size > space {
+		return fmt.Errorf("the bucket lacks space: %w", chaterr.ErrNoSpace)
 	}
 	return nil
 }

@@ -80,6 +80,8 @@ type keeper struct {
 	// last attempt to write a base.
 	nextShortcut time.Time
 	lastBaseErr  error
+	// lastBaseSize is the size of the last attempt in bytes, as far as it came.
+	lastBaseSize int64
 
 	// No base replaces a corrupt one before nextRepair.
 	nextRepair    time.Time
@@ -107,6 +109,7 @@ func (k *keeper) run(ctx context.Context) {
 		s.baseBytes = 0
 		s.stateBytes = 0
 		s.baseErr = nil
+		s.skipReason = nil
 	}
 	k.progress.update(reset) // the former leader may have been writing a base
 	defer k.progress.update(reset)
@@ -142,12 +145,8 @@ func (k *keeper) run(ctx context.Context) {
 		k.recordPass(err)
 
 		if err == nil {
-			next = time.Now().Add(interval)
+			next = time.Now().Add(k.untilNextPass(interval))
 			pause = firstBackoff
-			if k.reader != nil {
-				untilRead := max(k.reader.nextRead(k.Window), firstBackoff)
-				next = time.Now().Add(min(interval, untilRead))
-			}
 			continue
 		}
 
@@ -156,6 +155,18 @@ func (k *keeper) run(ctx context.Context) {
 		next = time.Now().Add(pause)
 		pause = min(2*pause, max(interval, firstBackoff), maxBackoff)
 	}
+}
+
+// untilNextPass returns the pause after a pass that has succeeded.
+func (k *keeper) untilNextPass(interval time.Duration) time.Duration {
+	if k.reader != nil {
+		untilRead := max(k.reader.nextRead(k.Window), firstBackoff)
+		interval = min(interval, untilRead)
+	}
+	if k.progress.get().skipReason != nil {
+		interval = min(interval, spaceInterval)
+	}
+	return interval
 }
 
 // recordPass stores the result of a pass. A backup that cannot be read back for
@@ -218,7 +229,9 @@ func (k *keeper) pass(ctx context.Context) error {
 	case k.isBaseDue(newest):
 		_, baseErr = k.writeBase(ctx, false)
 	case readErr == nil && k.isShortcutDue(bases):
-		baseErr = k.writeShortcut(ctx)
+		baseErr = k.writeShortcut(ctx, newest)
+	default:
+		k.reportSkip(nil)
 	}
 
 	if readErr == nil {
@@ -375,7 +388,7 @@ func (k *keeper) writeBase(ctx context.Context, isShortcut bool) (_ Base, err er
 	})
 
 	_, now := k.Replica.Clock()
-	b := &baseBucket{Bucket: k.Bucket, keeper: k, lastLog: start}
+	b := &baseBucket{Bucket: k.Bucket, keeper: k, isShortcut: isShortcut, lastLog: start}
 	base, err := WriteBase(ctx, b, k.clusterID, now, func(w io.Writer) (store.Position, error) {
 		p, err := k.State.WriteBase(w)
 		if err == nil && p.Index < applied {
@@ -383,6 +396,7 @@ func (k *keeper) writeBase(ctx context.Context, isShortcut bool) (_ Base, err er
 		}
 		return p, err
 	})
+	k.lastBaseSize = b.size
 	if err != nil {
 		return Base{}, err
 	}
@@ -406,17 +420,24 @@ func (k *keeper) writeBase(ctx context.Context, isShortcut bool) (_ Base, err er
 // its progress is reported, and a short failure of the bucket does not end it.
 type baseBucket struct {
 	bucket.Bucket
-	keeper  *keeper
+	keeper     *keeper
+	isShortcut bool
+
+	size    int64 // of all objects so far, including the last if it has failed
 	lastLog time.Time
 }
 
 // Put stores an object. r must be an [io.ReaderAt].
 func (b *baseBucket) Put(ctx context.Context, key string, r io.Reader, size int64) error {
 	k := b.keeper
+	b.size += size
 	for attempt, pause := 1, firstBackoff; ; attempt, pause = attempt+1, 2*pause {
 		// The next leader deletes unfinished bases, so a deposed leader must
 		// not finish one.
 		err := k.confirmLeadership(ctx)
+		if err == nil && b.isShortcut {
+			err = k.checkSpace(ctx, uint64(size))
+		}
 		if err == nil {
 			err = b.Bucket.Put(ctx, key, io.NewSectionReader(r.(io.ReaderAt), 0, size), size)
 		}
@@ -424,7 +445,7 @@ func (b *baseBucket) Put(ctx context.Context, key string, r io.Reader, size int6
 			break
 		}
 
-		if attempt == partAttempts || errors.Is(err, chaterr.ErrNoBucket) {
+		if attempt == partAttempts || errors.Is(err, chaterr.ErrNoBucket) || isNoSpace(err) {
 			return err
 		}
 		if !wait.Sleep(ctx, pause) {

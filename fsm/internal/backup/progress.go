@@ -54,6 +54,9 @@ type progressState struct {
 	logErr, baseErr error
 	// baseErrSince is when the keeper began to fail, if baseErr is not nil.
 	baseErrSince time.Time
+	// skipReason says which disk lacks the space for the shortcut that is due,
+	// or is nil. It is not a baseErr, because the backup works.
+	skipReason error
 }
 
 func (p *progress) get() progressState {

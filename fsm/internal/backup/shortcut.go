@@ -2,8 +2,14 @@ package backup
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
+
+	"go.uber.org/zap"
+
+	"example.com/chat/fsm/internal/fencing"
+	"example.com/chat/internal/base/chaterr"
 )
 
 // A restore downloads each log object after its base, and a busy cluster stores
@@ -27,10 +33,16 @@ const (
 	// took before it begins a shortcut.
 	baseRestFactor = 4
 
+	// While the keeper skips a shortcut, it checks the free space once in
+	// spaceInterval.
+	spaceInterval = time.Minute
+
 	// maxBases is the most bases that a cluster without faults has in its
 	// bucket: four anchors and two shortcuts.
 	maxBases = 6
 )
+
+var errLowDisk = errors.New("the leader's own disk lacks space")
 
 // findAnchor returns the base that the keeper reads back, or the zero value.
 // The complete bases after it are the shortcuts.
@@ -88,15 +100,34 @@ func (k *keeper) isRecent(key string) bool {
 	return ok && k.age(s) < k.ShortcutInterval
 }
 
-// writeShortcut stores a shortcut, unless the keeper must still rest. The error
-// of the last attempt lasts until the next one, so that it causes a finding.
-func (k *keeper) writeShortcut(ctx context.Context) error {
+// writeShortcut stores a shortcut, unless the keeper must still rest, or space
+// is short. The error of the last attempt lasts until the next one, so that it
+// causes a finding. A lack of space is not an error, because it must neither
+// delay the keeper's other work nor make the backup count as unusable.
+func (k *keeper) writeShortcut(ctx context.Context, newest Base) error {
 	if time.Now().Before(k.nextShortcut) {
 		return k.lastBaseErr
 	}
 
+	// The size of a base is known only afterwards, so take the largest estimate.
+	stateSize, _ := k.State.SnapshotSpace()
+	size := max(stateSize, uint64(newest.Size), uint64(k.lastBaseSize))
+	if err := k.checkSpace(ctx, size); isNoSpace(err) {
+		k.reportSkip(err)
+		return nil
+	} else if err != nil {
+		return err
+	}
+	k.reportSkip(nil)
+
 	base, err := k.writeBase(ctx, true)
-	if err != nil {
+	if isNoSpace(err) {
+		k.Logger.Info("gave up a shortcut", zap.Error(fencing.Cause(err)))
+		k.reportSkip(err)
+		k.lastBaseErr = nil
+		k.hasMore = true // the next pass deletes the parts
+		return nil
+	} else if err != nil {
 		return err
 	}
 
@@ -104,6 +135,27 @@ func (k *keeper) writeShortcut(ctx context.Context) error {
 	// it without a listing. After an error, the next pass reads it again.
 	_ = k.reader.readShortcut(ctx, base)
 	return nil
+}
+
+// checkSpace fails if size more bytes of a shortcut could take the space of
+// messages. The bucket may be on the disk of a node. With any bucket, a base
+// also keeps the leader from deleting old tables while it is being written.
+func (k *keeper) checkSpace(ctx context.Context, size uint64) error {
+	err := k.Bucket.CheckSpace(ctx, size)
+	if err == nil && k.LowDisk() {
+		return errLowDisk
+	}
+	return err
+}
+
+// isNoSpace reports whether [keeper.checkSpace] has found too little space.
+func isNoSpace(err error) bool {
+	return errors.Is(err, chaterr.ErrNoSpace) || errors.Is(err, errLowDisk)
+}
+
+// reportSkip records why the shortcut that is due is skipped, or nil.
+func (k *keeper) reportSkip(reason error) {
+	k.progress.update(func(s *progressState) { s.skipReason = fencing.Cause(reason) })
 }
 
 // rest delays the next shortcut after an attempt to write a base. The backup

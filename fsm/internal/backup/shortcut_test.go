@@ -212,6 +212,120 @@ func TestShortcuts_Fail(t *testing.T) {
 	})
 }
 
+// expectSkips checks that the leader reports skipped shortcuts, and nothing else.
+func (c *fakeCluster) expectSkips(reason string) {
+	c.t.Helper()
+	leader := locked(c, func() *fakeNode { return c.leader })
+	leader.expectBehind("is up to date, but the leader skips")
+	leader.expectBehind(reason)
+	assert.NoError(c.t, leader.uploader.progress.get().baseErr)
+}
+
+// No shortcut begins while a disk lacks space, and the leader says why. They
+// resume when the space returns.
+func TestShortcuts_NoSpace(t *testing.T) {
+	for reason, fill := range map[string]func(*fakeCluster){
+		"the bucket lacks space":            func(c *fakeCluster) { c.space = 1 << 20 },
+		"the leader's own disk lacks space": func(c *fakeCluster) { c.lowDisk = true },
+	} {
+		withShortcuts(t, func(t *testing.T, c *fakeCluster) {
+			c.change(func() { fill(c) })
+			bases := c.countBases(0, func() error { return nil })
+			c.work(5 * testInterval)
+			c.expectSkips(reason)
+
+			c.elect(c.nodes[1])
+			c.work(testInterval)
+			c.expectSkips(reason)
+			assert.Zero(t, c.nodes[0].uploader.Findings())
+			assert.Equal(t, 0, bases.Load())
+
+			c.change(func() { c.space, c.lowDisk = 0, false })
+			time.Sleep(2 * testInterval)
+			c.expectComplete()
+			assert.Equal(t, 0, c.objectsToRestore())
+		})
+	}
+}
+
+// An operator who adds space need not wait an hour for the next pass.
+func TestShortcuts_ResumeSoon(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *fakeCluster) {
+		const interval = 3 * spaceInterval
+		c.setWindow(7 * 24 * time.Hour)
+		c.change(func() { c.space = 1 })
+		c.shortcutInterval = interval
+		c.restart()
+		for range 1000 {
+			c.apply("message")
+		}
+		time.Sleep(interval + spaceInterval/2)
+		c.expectSkips("the bucket lacks space")
+
+		c.change(func() { c.space = 0 })
+		time.Sleep(spaceInterval)
+		c.expectComplete()
+	})
+}
+
+// The backup needs its anchors and its log, so they use the reserve.
+func TestShortcuts_AnchorsUseReserve(t *testing.T) {
+	withShortcuts(t, func(t *testing.T, c *fakeCluster) {
+		c.change(func() { c.space = 1 })
+		c.work(testWindow)
+		time.Sleep(time.Second)
+
+		bases := c.bases()
+		assert.Equal(t, 2, len(bases))
+		assert.Equal(t, c.applied(), c.reach(bases[0]))
+		c.expectSkips("the bucket lacks space")
+	})
+}
+
+// A shortcut that turns out not to fit is deleted at once, and does not begin
+// again until there is more space.
+func TestShortcuts_OutgrowsSpace(t *testing.T) {
+	heavy.Only(t)
+	withShortcuts(t, func(t *testing.T, c *fakeCluster) {
+		before := c.baseBytes()
+		c.change(func() {
+			c.space = before + partSize + 1<<10
+			c.texts = append(c.texts, strings.Repeat("x", partSize+1<<20))
+		})
+
+		parts := c.countBases(0, func() error { return nil })
+		for start := time.Now(); parts.Load() == 0 && time.Since(start) < 5*testInterval; {
+			c.work(time.Second)
+		}
+		c.work(time.Second)
+		assert.Equal(t, before, c.baseBytes())
+
+		c.work(5 * testInterval)
+		assert.Equal(t, 1, parts.Load())
+		c.expectSkips("the bucket lacks space")
+
+		c.change(func() { c.space = 0 })
+		time.Sleep(2 * testInterval)
+		c.expectComplete()
+		assert.Equal(t, 0, c.objectsToRestore())
+	})
+}
+
+// Another writer takes the space while a shortcut is being written.
+func TestShortcuts_SpaceShrinks(t *testing.T) {
+	withShortcuts(t, func(t *testing.T, c *fakeCluster) {
+		bases := c.countBases(time.Second, func() error {
+			c.change(func() { c.space = 1 })
+			return nil
+		})
+		c.work(5 * testInterval)
+
+		assert.Equal(t, 1, bases.Load())
+		assert.Equal(t, 1, len(c.bases()))
+		c.expectSkips("the bucket lacks space")
+	})
+}
+
 func TestShortcuts_DeletionsFail(t *testing.T) {
 	withShortcuts(t, func(t *testing.T, c *fakeCluster) {
 		c.bucket.Intercept(func(_ context.Context, call buckettest.Call) error {

@@ -73,6 +73,7 @@ type OwnedBucket interface {
 	bucket.Bucket
 	Exists() error
 	Check(context.Context) error
+	CheckSpace(ctx context.Context, size uint64) error
 	MayDelete() bool
 	IsAlone() bool
 }
@@ -331,7 +332,8 @@ func (u *Uploader) warnOfStop() string {
 }
 
 // findDelay returns BACKUP_BEHIND if the backup is more than a minute old, if
-// the node lacks a bucket or a window, or if old parts cannot expire.
+// the node lacks a bucket or a window, if old parts cannot expire, or if the
+// leader skips shortcuts.
 func (u *Uploader) findDelay() []cluster.Finding {
 	if u.window() > 0 && !u.isOn() {
 		return []cluster.Finding{finding.Warning(cluster.BackupBehind, "",
@@ -359,6 +361,12 @@ func (u *Uploader) findDelay() []cluster.Finding {
 			fmt.Sprintf("the leader cannot write a base or delete old objects, "+
 				"so the continuous backup grows, takes longer to restore, or keeps deleted text: %.500v", s.baseErr),
 			"check the free disk space of the leader, and that the bucket allows deletions")}
+	}
+	if status.Age < maxAge && s.skipReason != nil {
+		return []cluster.Finding{finding.Warning(cluster.BackupBehind, "",
+			fmt.Sprintf("the continuous backup is up to date, but the leader skips the optional base backups "+
+				"(shortcuts) that make a restore faster, because %v", s.skipReason),
+			"enlarge that disk or free space on it; shortcuts then resume by themselves")}
 	}
 	if status.Age < maxAge || u.options.Replica.Leader() == "" {
 		return nil

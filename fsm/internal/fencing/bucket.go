@@ -34,8 +34,9 @@ type Options struct {
 	NodeID string
 	// ServerID and Place are those of the node's data directory.
 	ServerID, Place string
-	// UploadReserve returns the bytes that the files of users must leave free
-	// in a [bucket.SpaceReporter] with a capacity of total bytes.
+	// UploadReserve returns the bytes that the files of users and optional
+	// objects must leave free in a [bucket.SpaceReporter] with a capacity of
+	// total bytes.
 	UploadReserve func(total uint64) uint64
 
 	Replica Replica
@@ -62,7 +63,8 @@ type Replica interface {
 //     and the bucket belongs to another cluster.
 //   - [chaterr.ErrBucketUnavailable]: the bucket fails or hangs, or is not the
 //     one that the cluster uses. A change may have been made.
-//   - [chaterr.ErrNoSpace] from Put, for the file of a user.
+//   - [chaterr.ErrNoSpace] from Put, for the file of a user, and from
+//     [Bucket.CheckSpace].
 //   - [fs.ErrNotExist] from Open, and the error of the reader from Put.
 //   - The errors of the context and of a proposal, and [chaterr.ErrClosed].
 //

@@ -1,6 +1,7 @@
 package fencing
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"strings"
@@ -25,6 +26,35 @@ func (b *Bucket) limitToSpace(key string, r io.Reader, size int64) io.Reader {
 		return r
 	}
 	return &spaceReader{r: r, disk: disk, reserve: b.options.UploadReserve, left: uint64(size)}
+}
+
+// CheckSpace fails with [chaterr.ErrNoSpace] unless size bytes fit into the
+// bucket above the reserve. Call it before storing optional objects. It succeeds
+// if the bucket does not report its space. [Cause] returns the figures.
+func (b *Bucket) CheckSpace(ctx context.Context, size uint64) error {
+	disk, ok := b.options.Bucket.(bucket.SpaceReporter)
+	if !ok {
+		return nil
+	}
+
+	var free, total uint64
+	err := b.call(ctx, func(context.Context) error {
+		free, total = disk.Space()
+		return nil
+	})
+	if err != nil || total == 0 {
+		return err
+	}
+
+	reserve := b.options.UploadReserve(total)
+	if free >= reserve+size {
+		return nil
+	}
+
+	sizeMiB := (size + 1<<20 - 1) >> 20 // rounded up
+	cause := fmt.Errorf("the bucket lacks space: its disk has %d MiB free, but needs %d MiB plus a reserve of %d MiB",
+		free>>20, sizeMiB, reserve>>20)
+	return privateError{chaterr.ErrNoSpace, cause}
 }
 
 // spaceReader fails with errFull as soon as the rest of a file does not fit

@@ -56,3 +56,37 @@ func TestBucket_Full(t *testing.T) {
 		wantFinding(t, b, "")
 	})
 }
+
+// reportedSpace is a bucket whose Space is a function.
+type reportedSpace struct {
+	bucket.Bucket
+	space func() (free, total uint64)
+}
+
+func (r reportedSpace) Space() (free, total uint64) { return r.space() }
+
+func TestBucket_CheckSpace(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		check := func(disk bucket.Bucket, size uint64) error {
+			b := newNode(t, disk)
+			b.options.UploadReserve = func(total uint64) uint64 { return total / 2 }
+			return b.CheckSpace(t.Context(), size)
+		}
+		memory := buckettest.NewMemory()
+
+		want(t, check(&smallDisk{Bucket: memory}, 4<<20), nil)
+		err := check(&smallDisk{Bucket: memory}, 4<<20+1)
+		want(t, err, chaterr.ErrNoSpace)
+		assert.Contains(t, Cause(err).Error(), "has 8 MiB free, but needs 5 MiB plus a reserve of 4 MiB")
+
+		unknown := func() (free, total uint64) { return 0, 0 }
+		want(t, check(reportedSpace{memory, unknown}, 1<<40), nil)
+		want(t, check(memory, 1<<40), nil)
+
+		hangs := func() (free, total uint64) {
+			<-t.Context().Done()
+			return 0, 0
+		}
+		want(t, check(reportedSpace{memory, hangs}, 1), chaterr.ErrBucketUnavailable)
+	})
+}
