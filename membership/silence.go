@@ -1,6 +1,7 @@
 package membership
 
 import (
+	"cmp"
 	"sync"
 	"time"
 
@@ -17,8 +18,15 @@ import (
 //
 // The zero value is ready to use, and is safe for concurrent use.
 type silences struct {
-	mu    sync.Mutex
-	since map[endpoint]time.Time // the last response, or the start of the watch
+	mu      sync.Mutex
+	watched map[endpoint]*silence
+}
+
+// silence begins with a call, and not with the last response: until that call,
+// the server may have been running, and responding to raft.
+type silence struct {
+	lastResponse time.Time // or the start of the watch
+	firstCall    time.Time // the first one after lastResponse, or zero
 }
 
 // endpoint is a server at an address, or at anyAddress.
@@ -32,17 +40,24 @@ func (s *silences) watch(servers []nodeinfo.Server) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
-	since := map[endpoint]time.Time{}
+	watched := map[endpoint]*silence{}
 	for _, server := range servers {
 		for _, e := range []endpoint{{server.ServerID, server.Address}, {server.ServerID, anyAddress}} {
-			last, isWatched := s.since[e]
-			if !isWatched {
-				last = time.Now()
-			}
-			since[e] = last
+			watched[e] = cmp.Or(s.watched[e], &silence{lastResponse: time.Now()})
 		}
 	}
-	s.since = since
+	s.watched = watched
+}
+
+// recordCall records that a call to a server at an address begins.
+func (s *silences) recordCall(serverID, address string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, e := range []endpoint{{serverID, address}, {serverID, anyAddress}} {
+		if w := s.watched[e]; w != nil && w.firstCall.IsZero() {
+			w.firstCall = time.Now()
+		}
+	}
 }
 
 // recordResponse records that a server is running at an address.
@@ -50,8 +65,8 @@ func (s *silences) recordResponse(serverID, address string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, e := range []endpoint{{serverID, address}, {serverID, anyAddress}} {
-		if _, isWatched := s.since[e]; isWatched {
-			s.since[e] = time.Now()
+		if w := s.watched[e]; w != nil {
+			*w = silence{lastResponse: time.Now()}
 		}
 	}
 }
@@ -61,11 +76,20 @@ func (s *silences) recordResponse(serverID, address string) {
 func (s *silences) duration(serverID, address string) time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	since, isWatched := s.since[endpoint{serverID, address}]
-	if !isWatched {
+	w := s.watched[endpoint{serverID, address}]
+	if w == nil || w.firstCall.IsZero() {
 		return 0
 	}
-	return time.Since(since)
+	return time.Since(w.firstCall)
+}
+
+// needsCall reports whether a server has an address in the configuration, and has
+// not responded there recently.
+func (s *silences) needsCall(server nodeinfo.Server) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	w := s.watched[endpoint{server.ServerID, server.Address}]
+	return server.Address != "" && w != nil && time.Since(w.lastResponse) > 2*updateInterval
 }
 
 // silenceLoop makes sure that a silence means unanswered calls. While this node
@@ -81,7 +105,7 @@ func (m *Membership) silenceLoop() {
 		m.silences.watch(servers)
 
 		for _, s := range servers {
-			if s.Address != "" && m.silences.duration(s.ServerID, s.Address) > 2*updateInterval {
+			if m.silences.needsCall(s) {
 				m.goroutines.Go(func() { _, _ = m.probeServer(m.ctx, s) }) // which records a response
 			}
 		}

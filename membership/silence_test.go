@@ -101,9 +101,15 @@ func TestAdmitNode_Silence(t *testing.T) {
 		before       func(l *admittingLeader) // after the server has stopped
 		moved, empty error
 	}{
-		"silent for ten seconds": {func(*admittingLeader) { time.Sleep(replaceAfter) }, nil, nil},
-		"silent for seven seconds": {func(*admittingLeader) {
-			time.Sleep(7 * time.Second)
+		"silent for ten seconds": {func(*admittingLeader) {
+			time.Sleep(3*updateInterval + replaceAfter) // from the leader's next call
+		}, nil, nil},
+		"stops shortly before the next call": {func(l *admittingLeader) {
+			l.runServerAt(oldServer.Address)
+			assert.IsError(l.t, l.admit(emptyNode), chaterr.ErrNodeIDTaken)
+			time.Sleep(2 * updateInterval)
+			l.runServerAt()
+			time.Sleep(replaceAfter - time.Millisecond)
 		}, chaterr.ErrNodeIDTaken, chaterr.ErrNodeIDTaken},
 		"responds between two requests": {func(l *admittingLeader) {
 			assert.IsError(l.t, l.admit(emptyNode), chaterr.ErrNodeIDTaken)
