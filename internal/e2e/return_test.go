@@ -82,7 +82,7 @@ func TestReturn_Diagnose(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c := chattest.New(t, 3)
 				leader := c.Leader()
-				n := c.Others(leader)[0]
+				n := c.Others(leader)[1]
 				if tt.isReplica {
 					n = c.Add(func(o *chat.Options) { o.ReadReplica = true })
 					c.WaitStable()
@@ -94,9 +94,13 @@ func TestReturn_Diagnose(t *testing.T) {
 				}
 				n.Move("elsewhere")
 				n.Restart()
-				time.Sleep(5 * time.Second)
+				time.Sleep(8 * time.Second)
 
 				for _, asked := range c.Others(n) {
+					for _, f := range asked.Status().Findings { // a follower may have seen no request
+						assert.NotContains(t, f.Fix, "start ")
+					}
+
 					var codes []cluster.Code
 					for _, f := range must.Get(asked.Admin().Diagnose(within(t, time.Minute))).Findings {
 						codes = append(codes, f.Code)
