@@ -16,8 +16,8 @@ import (
 // backupWindow is so short that bases are written and deleted in a schedule.
 const backupWindow = time.Minute
 
-// setBackup gives a node a bucket only in a schedule with a backup. A bucket
-// prevents a split brain, and would so hide the defects of the other rules.
+// setBackup gives a node a bucket only in a run with a backup. A bucket prevents
+// a split brain, and would so hide the defects of the other rules.
 func (s *simulation) setBackup(o *chat.Options) {
 	o.Bucket = nil
 	if s.bucket != nil {

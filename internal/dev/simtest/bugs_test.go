@@ -28,6 +28,14 @@ func TestSimulation_FindsBugs(t *testing.T) {
 		isSafe   = `case !isSafeWithout(servers, departing, needed) || !hasSuccessor:`
 		isStall  = `case stall != nil && !wasStalled:`
 		isMarked = `if r.ServerID == n.ServerID {`
+
+		checkOld  = `isGone, err = m.probeOldServer(ctx, old, n)`
+		readMarks = `if err := m.options.Raft.Linearizable(ctx); err != nil {`
+		// Only requests measure the silence of a server, and a gap restarts it.
+		countByRequests = `
+			if last, ok := lastProbes.Swap([2]any{m, old.ServerID}, time.Now()); !ok || time.Since(last.(time.Time)) > 2*callTimeout {
+				m.silences.recordResponse(old.ServerID, old.Address)
+			}`
 	)
 	edit := func(file, code, replacement string) []mutant.Edit {
 		return []mutant.Edit{{File: file, Old: code, New: replacement}}
@@ -47,6 +55,12 @@ func TestSimulation_FindsBugs(t *testing.T) {
 		edit("rpc/client/endpoints.go", "return ep.isDown || ep.isSilent", "return false")...)
 	readyAfterMove := append(edit("membership/membership.go", "(isListed && m.options", "(isServer && m.options"),
 		edit("membership/membership.go", `problem == "" && m.hasMoved()`, "false")...)
+	underLock := func(code string) string {
+		return "if _, _, err = m.lockConfig(ctx); err == nil {\n" + code + "\nm.unlockConfig()\n}\n"
+	}
+	probesInTurn := append(edit("membership/join.go", checkOld, underLock(checkOld+countByRequests)),
+		edit("membership/join.go", "const maxServers = 64", "const maxServers = 64\nvar lastProbes sync.Map")...)
+	readsUnderLock := edit("membership/join.go", readMarks, underLock("err = m.options.Raft.Linearizable(ctx)")+"if err != nil {")
 	for name, tt := range map[string]struct {
 		edits               []mutant.Edit
 		schedule, violation string
@@ -68,6 +82,8 @@ func TestSimulation_FindsBugs(t *testing.T) {
 		"a node is ready at an unknown address":               {readyAfterMove, "fleetsWithData", "a send"},
 		"a drain ignores its deadline":                        {edit("rpc/internal/drain/handover.go", "if !ok {", "if ok || !ok {"), "fleetsWithData", "not ready"},
 		"a removed server returns":                            {edit("membership/join.go", isMarked, "if false {"), "operators", "is a server again"},
+		"nodes that return together block each other":         {probesInTurn, "overlaps", "not stable"},
+		"a read keeps a new address from being stored":        {readsUnderLock, "overlaps", "not stable"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			mutant.Expect(t, tt.edits, tt.violation, "-tags", "heavy", "-run", "TestSimulation$/"+tt.schedule+"$")

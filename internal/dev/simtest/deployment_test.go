@@ -121,8 +121,11 @@ func (s *simulation) roll(changes ...func(*chattest.Node)) {
 // giveNewAddress moves a stopped node to another host, with its disk.
 func (s *simulation) giveNewAddress(n *chattest.Node) {
 	s.hosts++
-	host := fmt.Sprintf("host%d", s.hosts)
-	s.log("move %s to %s", n.Name, host)
+	s.moveTo(n, fmt.Sprintf("host%d", s.hosts))
+}
+
+func (s *simulation) moveTo(n *chattest.Node, host string) {
+	s.log("move %s from %s to %s", n.Options.NodeID, n.Name, host)
 	n.Move(host)
 	s.addFirewall(&n.Options)
 }

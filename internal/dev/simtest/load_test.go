@@ -50,7 +50,7 @@ type session struct {
 
 func newLoad(h *history, seed uint64) *load { return &load{history: h, seed: seed} }
 
-// open lets the clients use a node.
+// open lets the clients use a node. It does not call the node during a pause.
 func (l *load) open(n *chattest.Node) {
 	ctx, cancel := context.WithCancel(context.Background())
 	s := &session{node: n.Node, name: n.Name, cancel: cancel, opened: make(chan struct{})}
@@ -60,12 +60,14 @@ func (l *load) open(n *chattest.Node) {
 
 	go func() {
 		defer close(s.opened)
-		for ctx.Err() == nil {
+		for ; ctx.Err() == nil; time.Sleep(100 * time.Millisecond) {
+			if l.paused.Load() {
+				continue
+			}
 			if c, err := s.node.Client(ctx, account); err == nil {
 				s.client.Store(c)
 				return
 			}
-			time.Sleep(100 * time.Millisecond)
 		}
 	}()
 }

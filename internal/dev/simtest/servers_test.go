@@ -34,11 +34,20 @@ func (s *simulation) wrongServers(leader cluster.Status) string {
 	}
 
 	want := neededVoters(s.members)
+	if leader.Voters == 3 && want > 3 {
+		want = max(3, neededVoters(s.steadyMembers()))
+	}
 	hasOthers := len(leader.Servers) != len(s.members) && !s.isUnattended
 	if hasOthers || leader.Voters != want || leader.FailuresTolerated != (want-1)/2 {
 		return fmt.Sprintf("%d failures are tolerated, and the servers are %s", leader.FailuresTolerated, describeServers(leader))
 	}
 	return s.wrongSpread(leader)
+}
+
+// steadyMembers returns the members that cannot be flapping. A server that flaps
+// stays on standby for minutes, unless it is needed as the third voter.
+func (s *simulation) steadyMembers() []*chattest.Node {
+	return slices.DeleteFunc(slices.Clone(s.members), func(n *chattest.Node) bool { return s.interruptions[n] >= 3 })
 }
 
 // neededVoters returns how many of the members must be voters.

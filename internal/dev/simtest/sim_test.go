@@ -4,7 +4,8 @@
 // fake time. The network fails, disks stall and fail, machines sleep or
 // crash, and operators add, remove and replace nodes, change their addresses
 // and lose their disks. A platform adds and stops nodes without any operator.
-// Meanwhile clients use all nodes, and all nodes together must have one history.
+// Such events also overlap, and one node may stay faulty. Meanwhile clients use
+// all nodes, and all nodes together must have one history.
 // Package rafttest runs many more schedules on raft alone.
 //
 // A schedule follows from its seed, except for the order in which Go runs
@@ -25,6 +26,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"google.golang.org/grpc"
 
 	"example.com/chat"
 	"example.com/chat/fsm/bucket/buckettest"
@@ -68,12 +71,17 @@ type simulation struct {
 	platform     *rand.Rand                   // for later additions, so that the regressions keep their schedules
 	joined       map[*chattest.Node]time.Time // when a node was first ready; zero for the first nodes
 	slowNet      *simnet.Net                  // nil unless copies are slow
+
+	// These fields are for runOverlaps.
+	due           chan func()            // steps whose time has come
+	faulty        []*chattest.Node       // members without which the others must recover
+	interruptions map[*chattest.Node]int // how often a node was stopped or isolated
 }
 
 // singleNode stands for one node that no other node joins.
 const singleNode = 0
 
-// schedules are what TestSimulation runs. Each of those after the first six
+// schedules are what TestSimulation runs. Each of those after the first seven
 // repeats one situation that was dangerous once, or adds a bucket.
 var schedules = []struct {
 	name string
@@ -88,6 +96,7 @@ var schedules = []struct {
 	{"recoveries", []int{singleNode, 3, singleNode, 3, 5}, (*simulation).runRecoveries},
 	{"fleets", []int{3}, (*simulation).runFleets},
 	{"fleetsWithData", []int{3}, (*simulation).runFleetsWithData},
+	{"overlaps", []int{3, 3, 3, 3, 5}, (*simulation).runOverlaps},
 	{"failovers", []int{3}, (*simulation).runFailovers},
 	{"duplicates", []int{3}, (*simulation).runDuplicates},
 	{"replacements", []int{3}, (*simulation).runReplacements},
@@ -100,18 +109,19 @@ var regressions = map[string][]uint64{
 	"faults":         {965},
 	"operators":      {270101000004, 880105092},
 	"fleets":         {420741, 421094, 430128, 450188},
+	"overlaps":       {1, 16},
 	"bootstrapNodes": {1, 2},
 }
 
 // TestSimulation runs random schedules. At any time, no two nodes return
 // different messages under one sequence number, no linearizable read is stale,
 // and no living server is replaced. After the faults the cluster accepts
-// messages again, and each server has every acknowledged message exactly once,
-// in the same order.
+// messages again within a minute, and each server has every acknowledged message
+// exactly once, in the same order.
 func TestSimulation(t *testing.T) {
 	for i, schedule := range schedules {
 		seeds := randomized.Seeds{Count: defaultSeeds, Regressions: regressions[schedule.name], Parallel: true}
-		if i > 5 {
+		if i > 6 {
 			seeds.Count = 1
 		}
 
@@ -143,16 +153,19 @@ func simulate(t *testing.T, seed uint64, bootstrapNodes int, name string, schedu
 
 		isUnattended: strings.HasPrefix(name, "fleets"),
 		platform:     rand.New(rand.NewPCG(seed, 1)),
+
+		due:           make(chan func()),
+		interruptions: map[*chattest.Node]int{},
 	}
 	s.load = newLoad(s.history, seed)
 	if seed%4 < 2 {
 		s.logBytes = 8 << 10 // a node that was away needs a snapshot
 	}
-	if name == "backups" {
+	if name == "backups" || (name == "overlaps" && seed%3 == 0) {
 		s.bucket = buckettest.NewMemory()
 	}
 
-	s.Cluster = chattest.New(t, max(bootstrapNodes, 1), chattest.WithOptions(func(_ int, o *chat.Options) {
+	s.Cluster = chattest.New(t, max(bootstrapNodes, 1), chattest.WithServer(newServer), chattest.WithOptions(func(_ int, o *chat.Options) {
 		s.configure(o)
 		if bootstrapNodes <= 1 {
 			o.Seeds = nil
@@ -184,6 +197,10 @@ func simulate(t *testing.T, seed uint64, bootstrapNodes int, name string, schedu
 		t.Error(v)
 	}
 }
+
+// newServer limits the handshake of a connection. Kill waits for handshakes, by
+// default for two minutes if their packets are dropped.
+func newServer(*chat.Node) *grpc.Server { return grpc.NewServer(grpc.ConnectionTimeout(time.Second)) }
 
 // configure completes the options of a new node.
 func (s *simulation) configure(o *chat.Options) {
@@ -250,7 +267,7 @@ const (
 	// stableWithin is how long a cluster without faults may take to become
 	// stable, and equalWithin how long until all servers have applied the same
 	// entries, without clients.
-	stableWithin = 3 * time.Minute
+	stableWithin = time.Minute
 	equalWithin  = time.Minute
 	// availableWithin is how long a cluster without a minority of its voters
 	// may reject messages. Clients pause for 12 s.
@@ -271,27 +288,11 @@ func (s *simulation) settle() {
 	s.killFailed()
 	s.start(s.Nodes)
 
-	begin := time.Now()
-	acked := s.history.acknowledgements()
-	for i, missing := 0, "?"; missing != ""; time.Sleep(50 * time.Millisecond) {
-		i++
-		if i%100 == 0 && !s.isUnattended {
-			s.correctServers()
-		}
-		missing = s.missing()
-		if missing == "" && s.history.acknowledgements() == acked {
-			missing = "no message was acknowledged"
-		}
-		if s.history.violated() {
-			return
-		}
-		if time.Since(begin) > stableWithin {
-			s.history.recordViolation("the cluster is not stable after %v: %s\n%s", stableWithin, missing, s.Cluster)
-			return
-		}
+	s.awaitStable()
+	if s.history.violated() {
+		return
 	}
 	s.lost = 0
-	s.log("stable after %v", time.Since(begin).Round(time.Millisecond))
 
 	s.load.pause()
 	defer s.load.resume()
@@ -320,10 +321,46 @@ func (s *simulation) settle() {
 	}
 }
 
+// awaitStable waits until nothing is missing, and a message was acknowledged
+// unless the clients pause. It also returns after a violation.
+func (s *simulation) awaitStable() {
+	begin := time.Now()
+	acked := s.history.acknowledgements()
+	for i, missing := 0, "?"; missing != ""; s.takeDueStep(50 * time.Millisecond) {
+		i++
+		if i%100 == 0 && !s.isUnattended {
+			s.correctServers()
+		}
+		missing = s.missing()
+		if missing == "" && s.history.acknowledgements() == acked && !s.load.paused.Load() {
+			missing = "no message was acknowledged"
+		}
+		if s.history.violated() {
+			return
+		}
+		if time.Since(begin) > stableWithin {
+			s.history.recordViolation("the cluster is not stable after %v: %s\n%s", stableWithin, missing, s.Cluster)
+			return
+		}
+	}
+	s.log("stable after %v", time.Since(begin).Round(time.Millisecond))
+}
+
+// takeDueStep takes the next step of a lasting fault, or returns after timeout.
+func (s *simulation) takeDueStep(timeout time.Duration) {
+	select {
+	case step := <-s.due:
+		step()
+	case <-time.After(timeout):
+	}
+}
+
 // missing returns what the cluster lacks to be stable: the members are its only
 // servers, have the right roles, follow the leader and serve clients. When it
 // returns "", members are these servers: the cluster has chosen between a node
 // and its replacement.
+//
+// While a member is faulty, only the others count, and they may have any votes.
 func (s *simulation) missing() string {
 	leader := s.leader()
 	if leader == nil {
@@ -333,6 +370,10 @@ func (s *simulation) missing() string {
 	status := leader.Status()
 	chosen := make([]*chattest.Node, len(s.members))
 	for i, m := range s.members {
+		if slices.Contains(s.faulty, m) {
+			continue
+		}
+
 		id := m.Options.NodeID
 		at := slices.IndexFunc(status.Servers, func(v cluster.Server) bool { return v.ID == id })
 		if at < 0 {
@@ -355,11 +396,14 @@ func (s *simulation) missing() string {
 			return fmt.Sprintf("%s is a %v", id, server.Role)
 		case status.Leader != leader.Options.NodeID || !status.Ready:
 			return fmt.Sprintf("%s is not ready, and follows %q", id, status.Leader)
-		case !s.load.serves(chosen[i]):
+		case !s.load.serves(chosen[i]) && !s.load.paused.Load():
 			return id + " serves no client"
 		}
 	}
 
+	if len(s.faulty) > 0 {
+		return ""
+	}
 	if wrong := s.wrongServers(status); wrong != "" {
 		return wrong
 	}

@@ -176,7 +176,9 @@ func (s *simulation) start(nodes []*chattest.Node) {
 func (s *simulation) addresses() []string {
 	addrs := []string{"spare.sim:8443"}
 	for _, n := range s.members {
-		addrs = append(addrs, n.Addr)
+		if !slices.Contains(addrs, n.Addr) { // a node may have taken the address of one that is down
+			addrs = append(addrs, n.Addr)
+		}
 	}
 	return addrs
 }
