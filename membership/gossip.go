@@ -296,11 +296,17 @@ func (m *Membership) seedErrorsLocked(name string) (reasons []string) {
 
 // missingAddresses returns the addresses of seeds and servers that gossip does
 // not see.
+//
+// For a node without a cluster, all seeds count as missing. The news that it can
+// join may have gone to an earlier node with its ID, and memberlist itself
+// repeats the exchange only every 30 seconds.
 func (m *Membership) missingAddresses() (addrs []string) {
 	// The empty address belongs to servers whose address is unknown.
 	seen := map[string]bool{m.options.Self.Address: true, "": true}
-	for _, n := range m.Alive() {
-		seen[n.Address] = true
+	if m.options.Store.Cluster().ID != "" {
+		for _, n := range m.Alive() {
+			seen[n.Address] = true
+		}
 	}
 
 	candidates := slices.Clone(m.options.Seeds)

@@ -6,7 +6,11 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/alecthomas/assert/v2"
 	"github.com/hashicorp/memberlist"
+	"go.uber.org/zap"
+
+	"example.com/chat/internal/peer/nodeinfo"
 )
 
 // TestDescribeSeeds: the list of seeds has the reason why gossip could not
@@ -52,5 +56,22 @@ func TestGossipConfig_NoOwnPort(t *testing.T) {
 	m := &Membership{options: Options{Transport: transport}}
 	if got := m.gossipConfig().Transport; got != transport {
 		t.Errorf("memberlist uses the transport %v, want that of the options", got)
+	}
+}
+
+// TestMissingAddresses_WithoutCluster: a node that has not joined repeats the
+// exchange with its seeds, because their metadata may be outdated.
+func TestMissingAddresses_WithoutCluster(t *testing.T) {
+	for clusterID, want := range map[string][]string{"": {"b:1", "c:1"}, "c": {"c:1"}} {
+		m := New(Options{
+			Self:        nodeinfo.Info{ID: "a", Address: "a:1"},
+			Seeds:       []string{"a:1", "b:1", "c:1"},
+			Raft:        new(joiningNode),
+			Store:       &memoryStore{current: nodeinfo.Cluster{ID: clusterID}},
+			AddressBook: NewAddressBook(),
+			Logger:      zap.NewNop(),
+		})
+		m.options.AddressBook.setAlive(nodeinfo.Info{ID: "b", Address: "b:1"})
+		assert.Equal(t, want, m.missingAddresses())
 	}
 }
