@@ -15,6 +15,7 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"example.com/chat"
+	"example.com/chat/internal/dev/must"
 	"example.com/chat/rpc/admin"
 	"example.com/chat/rpc/adminpb"
 	"example.com/chat/rpc/chatpb"
@@ -92,6 +93,123 @@ func TestRoom_States(t *testing.T) {
 	assert.NoError(t, ann.Logout(t.Context()))
 	tab.sees("chat-room", "Log in")
 	tab.misses(".row", "")
+}
+
+// TestRoom_KeyGetsNewRoom: each element follows its key to the next room, and
+// takes nothing along that the user has meant for the previous room.
+func TestRoom_KeyGetsNewRoom(t *testing.T) {
+	pages.enter(t)
+	s := sharedSite(t)
+	ann := s.newUser("ann")
+	ben := s.newUser("ben")
+	table := s.newKeyRoom("Round 1", ann, ben)
+	ben.send(table, "your turn")
+
+	ensure := func(title string, members ...string) {
+		table.Room = must.Get(s.node.Admin().EnsureRoom(t.Context(), admin.Room{Key: table.Key, DisplayName: title, Members: members}))
+	}
+	remove := func() { must.Get(s.node.Admin().DeleteRoom(t.Context(), &adminpb.DeleteRoomRequest{RoomId: table.ID})) }
+	replace := func(title string) {
+		remove()
+		ensure(title, ann.name, ben.name)
+	}
+
+	tab := ann.open(fmt.Sprintf(`<chat-room-list for="r"></chat-room-list><chat-room id="r" room-key=%[1]q></chat-room>
+	  <chat-unread room-key=%[1]q></chat-unread><chat-popup room-key=%[1]q></chat-popup>`, table.Key),
+		pageOptions{script: `globalThis.missing = 0; addEventListener("chat-missing-room", () => missing++)`})
+	shows := func(title string) {
+		t.Helper()
+		tab.sees("chat-room >>> header", title)
+		tab.sees("[aria-current]", title)
+		tab.expect(`$("chat-room >>> textarea").value`, "")
+		tab.misses("chat-room >>> chat-composer :is(.subject, li)", "")
+	}
+
+	// The draft has a quote, a text and a file, and the user is still typing.
+	tab.openMenu("your turn", "Reply")
+	tab.write("textarea", "my secret")
+	tab.run(`$("chat-composer").addFiles([new File(["aces"], "cards.txt")])`)
+	tab.sees("chat-composer", "cards.txt")
+	replace("Round 2")
+	shows("Round 2")
+	tab.misses("chat-composer", "cards.txt")
+	tab.expect(`$focused().localName`, "body")
+
+	// The popup is closed while it shows a thread.
+	ben.send(table, "a thread")
+	tab.run(`$("chat-popup").open = true`)
+	tab.sees("chat-popup >>> .row", "a thread")
+	tab.run(`$("chat-popup >>> chat-conversation").navigate({ key: "%s/1" })`, table.ID)
+	tab.sees("chat-popup >>> .thread", "a thread")
+	tab.run(`$("chat-popup").open = false`)
+	for round := 3; round <= 6; round++ {
+		replace(fmt.Sprint("Round ", round))
+	}
+	shows("Round 6")
+	tab.run(`$("chat-popup").open = true`)
+	tab.sees("chat-popup >>> header", "Round 6")
+
+	// Each element asks a few times for a deleted room, however often it is drawn.
+	tab.run(`attempts.length = 0`)
+	remove()
+	ensure("Round 7", ben.name)
+	tab.sees("chat-room >>> .vacant", "does not exist")
+	tab.sees("chat-popup >>> .vacant", "does not exist")
+	tab.run(`for (let i = 0; i < 20; i++) await new Promise((done) => (ui.session.notify(), requestAnimationFrame(done)))`)
+	calls := eval[int](t, tab, `attempts.filter((a) => a.endsWith("GetRoom")).length`)
+	assert.True(t, calls <= 8, "%d calls of GetRoom", calls)
+
+	ensure("Round 7", ann.name)
+	shows("Round 7")
+	tab.sees("chat-popup >>> header", "Round 7")
+	tab.run(`$("chat-popup").open = false`)
+
+	// The page is offline, and has an unsent message.
+	setOffline(t, tab, true)
+	tab.fill("chat-room >>> textarea", "too late")
+	tab.sees(".row.pending", "too late")
+	replace("Round 8")
+	tab.run(`setOffline(false); dispatchEvent(new Event("online"))`)
+	tab.waitFor(`$("dialog textarea")?.value === "too late"`)
+	tab.click("dialog button", "Discard")
+	shows("Round 8")
+	assert.Equal(t, 0, must.Get(ben.Room(t.Context(), table.ID)).LastSeq)
+
+	// The user has archived the previous room.
+	must.Do(ann.Archive(t.Context(), table.ID))
+	tab.waitFor(`ui.session.mirror.get(%q).room.archived`, table.ID)
+	replace("Round 9")
+	shows("Round 9")
+	tab.expect(fmt.Sprintf(`ui.session.mirror.resolve(%q)`, table.Key), table.ID)
+	tab.screenshot("new-room")
+
+	// The mirror does not load a room that another device has archived.
+	setOffline(t, tab, true)
+	replace("Round 10")
+	must.Do(ann.Archive(t.Context(), table.ID))
+	tab.run(`setOffline(false); dispatchEvent(new Event("online"))`)
+	tab.sees("chat-room >>> header", "Round 10")
+
+	tab.run(`$("chat-room").remove()`)
+	replace("Round 11")
+	ben.send(table, "unread")
+	tab.sees("chat-unread >>> .badge", "1 unread message")
+	tab.expect(`missing`, "0")
+
+	// The page is asked again after an outage, but not after it has declined.
+	// The timer of a retry runs at once here, so that no backoff hides a loop.
+	remove()
+	tab.waitFor(`!ui.session.mirror.get(%q)`, table.ID)
+	tab.run(`const start = setTimeout;
+	  addEventListener("chat-missing-room", (e) => {
+	    e.detail.waitUntil(Promise.resolve(new Response("", { status: missing === 1 ? 503 : 410 })));
+	  });
+	  globalThis.setTimeout = (f, ms) => start(f, String(f).includes("isConnected") ? 0 : ms);
+	  $("chat-popup").open = true`)
+	tab.waitFor(`missing >= 2`)
+	tab.sees("chat-popup >>> .vacant button", "Try again")
+	tab.run(`for (let i = 0; i < 20; i++) await new Promise(requestAnimationFrame)`)
+	tab.expect(`missing`, "2")
 }
 
 // TestRoom_Rejected: if the Authorizer begins to reject a room, with whatever

@@ -10,5 +10,5 @@
   temml: MIT
 */
 import "./client.js";
-import "./ui/chunk-OL5B2BQH.js";
-export * from "./ui/index-WIFBPGMS.js";
+import "./ui/chunk-23LFTMOH.js";
+export * from "./ui/index-UQO2XOYQ.js";

@@ -1,5 +1,6 @@
 import { hasMoved, reason, type Checkpoint, type Mirror } from "chat-client";
 import { css, html, type PropertyValues } from "lit";
+import { keyed } from "lit/directives/keyed.js";
 import { roomOf } from "../conversation/conversation.ts";
 import { define, type Place } from "../core/element.ts";
 import { t } from "../core/locale.ts";
@@ -45,11 +46,13 @@ export interface MissingRoomDetail {
   waitUntil(request: Promise<unknown>): void;
 }
 
-/** Lookup is the search for the room with a key. It is empty while it runs. */
+/** Lookup is the search for the room with a key. */
 interface Lookup {
-  id?: string;
+  id?: string; // of the room that was found last, which may be gone
+  isLoaded?: boolean; // whether the mirror had the room at the last update
   cluster?: string; // in which the mirror has last had the room
   error?: unknown;
+  isDeclined?: boolean; // whether the page has answered without creating the room
 }
 
 /**
@@ -75,6 +78,7 @@ export class ChatRoom extends ConversationElement {
   static styles = [theme, noticeStyles, styles];
 
   #lookup?: Lookup;
+  #keyedRoom?: string; // the last Lookup.id, which outlasts a closed popup
 
   /** The place to which the user has gone from the room. */
   #place?: Place;
@@ -104,34 +108,52 @@ export class ChatRoom extends ConversationElement {
     this.#mirror = mirror;
     this.#checkpoint = mirror?.checkpoint;
     if (!this.showsRoom) this.#lookup = undefined; // the room may be deleted meanwhile
-    if (!mirror || !this.showsRoom || !this.roomKey || this.room) return;
-
-    // A restore may have lost the room, and the application can create it again.
-    const cluster = mirror.checkpoint?.cluster;
-    if (this.#lookup?.id && mirror.get(this.#lookup.id)) this.#lookup.cluster = cluster;
-    else if (this.#lookup?.cluster && this.#lookup.cluster !== cluster) this.#lookup = undefined;
-
-    // The application may create the room, or add the user, at a later time.
-    const hasArrived = () => mirror.rooms.some((r) => r.room.key === this.roomKey);
-    if (!this.#lookup || (this.#lookup.error && hasArrived())) void this.#lookUp(mirror, this.roomKey);
+    if (mirror && this.showsRoom && this.roomKey && !this.room) this.#followKey(mirror, this.roomKey);
   }
 
   protected updated() {
     showStranded(this);
   }
 
+  /**
+   * #followKey finds the room that has the key now. At any time, the application
+   * may create the room, add the user, or give the key to a new room.
+   */
+  #followKey(mirror: Mirror, key: string) {
+    const cluster = mirror.checkpoint?.cluster;
+    const room = mirror.rooms.find((r) => r.room.key === key) ?? mirror.get(this.#lookup?.id ?? "");
+    if (room) this.#lookup = { id: room.key, cluster, isLoaded: true };
+
+    // A restore may have lost the room, and the application can create it again.
+    if (this.#lookup?.cluster && this.#lookup.cluster !== cluster) this.#lookup = undefined;
+
+    // The mirror starts with the newest rooms, so it may lack the next room.
+    const isGone = !room && this.#lookup?.isLoaded;
+    if (!this.#lookup || isGone) void this.#lookUp(mirror, key);
+
+    const id = this.#lookup?.id ?? this.#keyedRoom;
+    if (id !== this.#keyedRoom) this.#place = undefined;
+    this.#keyedRoom = id;
+  }
+
   async #lookUp(mirror: Mirror, key: string, failures = 0) {
-    const lookup = {};
+    const lookup: Lookup = { id: this.#lookup?.id, cluster: this.#lookup?.cluster };
     this.#lookup = lookup;
 
     let result = await findRoom(mirror, key);
     if (lookup !== this.#lookup) return;
-    if (result.error && reason(result.error) === "NO_SUCH_ROOM") {
+
+    // If the application has deleted the room or removed the user, a request of
+    // the page would undo that.
+    const mayRequest = !lookup.id;
+    if (mayRequest && result.error && reason(result.error) === "NO_SUCH_ROOM") {
       result = (await this.#requestRoom(mirror, key)) ?? result;
     }
 
     Object.assign(lookup, result);
     this.requestUpdate();
+    if (result.isDeclined) return; // only the user asks again
+
     retryRejection(result.error, failures, () => {
       if (lookup === this.#lookup && this.isConnected) void this.#lookUp(mirror, key, failures + 1);
     });
@@ -145,9 +167,12 @@ export class ChatRoom extends ConversationElement {
     if (!requests.length) return;
 
     this.requestUpdate(); // a retry replaces the notice of the last failure
-    await Promise.allSettled(requests);
+    const outcomes = await Promise.allSettled(requests);
     const result = await findRoom(mirror, key);
-    return result.id ? result : { error: new Error(t("unreachable")) };
+    if (result.id) return result;
+
+    const isDeclined = reason(result.error) === "NO_SUCH_ROOM" && !outcomes.some(hasFailed);
+    return { error: new Error(t("unreachable")), isDeclined };
   }
 
   protected content(): unknown {
@@ -164,8 +189,12 @@ export class ChatRoom extends ConversationElement {
       this.#place = e.detail;
       this.requestUpdate();
     };
-    return html`<chat-conversation .key=${key} .seq=${seq} ?back=${roomOf(key) !== roomOf(home)} @navigate=${go}
-      ></chat-conversation>`;
+    const conversation = html`<chat-conversation .key=${key} .seq=${seq} ?back=${roomOf(key) !== roomOf(home)}
+      @navigate=${go}></chat-conversation>`;
+
+    // The next room of a key may have other members. It must not get the rest
+    // of a sentence, or a file that the user is just choosing.
+    return keyed(this.#lookup?.id, conversation);
   }
 }
 define("chat-room", ChatRoom);
@@ -175,6 +204,13 @@ function findRoom(mirror: Mirror, key: string): Promise<Lookup> {
     (id) => ({ id }),
     (error) => ({ error }),
   );
+}
+
+/** hasFailed is also true for a fetch whose server is down or overloaded. */
+function hasFailed(outcome: PromiseSettledResult<unknown>): boolean {
+  if (outcome.status === "rejected") return true;
+  const status = (outcome.value as Response | undefined)?.status ?? 0;
+  return status >= 500 || status === 429;
 }
 
 declare global {

@@ -62,6 +62,7 @@ export class UnreadCount {
     const room = mirror.rooms.find(({ room }) => (id ? room.id : room.key) === name)?.room;
     if (!room && mirror.hasMoreRooms) void this.#load(mirror, name);
     if (!room) return 0;
+    this.#loaded = undefined; // the key may get another room, which the mirror lacks
 
     const threads = mirror
       .peekThreads()
