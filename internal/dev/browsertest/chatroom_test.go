@@ -212,6 +212,54 @@ func TestRoom_KeyGetsNewRoom(t *testing.T) {
 	tab.expect(`missing`, "2")
 }
 
+// TestRoom_Focus: focus() leads to the field, also of a room that loads later.
+func TestRoom_Focus(t *testing.T) {
+	pages.enter(t)
+	ann, ben, room := newPair(t)
+	const isInField = `$focused().matches("textarea")`
+
+	// The session is not open yet.
+	tab := ben.open(`<button id="guard">Guard</button>`+room.tag(), pageOptions{script: `document.querySelector("chat-room").focus()`})
+	tab.waitFor(isInField)
+	tab.typeText("hello\n")
+	tab.hasOnce("hello")
+
+	// A dialog traps Tab with a listener for the key, or with a guard.
+	for _, trap := range []string{"keydown", "focusout"} {
+		tab.run(`$("#guard").focus();
+		  $("#guard").addEventListener(%q, (e) => (e.preventDefault(), $("chat-room").focus()), { once: true })`, trap)
+		tab.press("Tab")
+		tab.expect(`new Promise(requestAnimationFrame).then(() => $focused().matches(".frame"))`, "true")
+	}
+
+	// The element is not drawn yet.
+	for _, tag := range []string{"chat-app", "chat-popup", "chat-room"} {
+		tab.run(`const e = Object.assign(document.createElement(%q), { room: %q, open: true });
+		  e.focus();
+		  $("#guard").nextElementSibling.replaceWith(e);
+		  e.focus()`, tag, room.ID)
+		tab.waitFor(isInField)
+		tab.run(`$("#guard").focus(); $(%q).focus()`, tag)
+		tab.waitFor(isInField)
+	}
+
+	// The user has moved on before the room appears.
+	later := admin.Room{Key: "order:" + randomName(), Members: []string{ben.name}}
+	tab.run(`Object.assign($("chat-room"), { room: "", roomKey: %q })`, later.Key)
+	tab.sees(".vacant", "does not exist")
+	tab.run(`$("chat-room").focus()`)
+	tab.focus("#guard", "")
+	must.Get(ben.site.node.Admin().EnsureRoom(t.Context(), later))
+	tab.sees(".beginning", "")
+	tab.expect(`$focused().id`, "guard")
+
+	must.Do(ann.SetRole(t.Context(), room.ID, ben.name, client.RoleReader))
+	tab.run(`$("chat-room").room = %q`, room.ID)
+	tab.sees("textarea:disabled", "")
+	tab.run(`$("chat-room").focus()`)
+	tab.waitFor(`$focused().matches(".scroll")`)
+}
+
 // TestRoom_Rejected: if the Authorizer begins to reject a room, with whatever
 // final error, the other rooms go on.
 func TestRoom_Rejected(t *testing.T) {

@@ -10,5 +10,5 @@
   temml: MIT
 */
 import "./client.js";
-import "./ui/chunk-23LFTMOH.js";
-export * from "./ui/index-UQO2XOYQ.js";
+import "./ui/chunk-FMUKT5QA.js";
+export * from "./ui/index-POILTQLS.js";

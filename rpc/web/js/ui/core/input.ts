@@ -22,6 +22,8 @@ export function keepInput(root: ShadowRoot) {
 
   roots.add(root);
   addEventListener("keydown", offerEscape, true); // which adds it only once
+  addEventListener("keydown", noteTab, true);
+  addEventListener("keyup", noteTab, true);
 }
 
 const roots = new WeakSet<Node>();
@@ -76,14 +78,20 @@ const findStops = (root: ShadowRoot) =>
   );
 
 /**
- * entryFromBehind returns the last stop of an element while the page handles
- * Shift+Tab. A dialog that traps the focus then calls focus() itself.
+ * pressedTab is set while the page handles Tab. A dialog that traps the focus
+ * then calls focus() itself: for the key, or when the key has moved the focus
+ * to a guard at the edge of the dialog.
  */
-export function entryFromBehind(root: ShadowRoot | null) {
-  const e = globalThis.event;
-  const isShiftTab = e instanceof KeyboardEvent && e.key === "Tab" && e.shiftKey;
-  return root && isShiftTab ? findStops(root).at(-1) : undefined;
+export let pressedTab: KeyboardEvent | undefined;
+
+function noteTab(e: KeyboardEvent) {
+  pressedTab = e.type === "keydown" && e.key === "Tab" ? e : undefined;
+  if (pressedTab) setTimeout(() => (pressedTab = undefined)); // another window may get the keyup
 }
+
+/** entryFromBehind returns the last stop of an element during Shift+Tab. */
+export const entryFromBehind = (root: ShadowRoot | null) =>
+  root && pressedTab?.shiftKey ? findStops(root).at(-1) : undefined;
 
 const canScroll = (e: Element) =>
   (e.scrollHeight > e.clientHeight || e.scrollWidth > e.clientWidth) && /auto/.test(getComputedStyle(e).overflow);

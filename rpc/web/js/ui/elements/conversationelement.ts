@@ -1,5 +1,7 @@
 import type { PropertyValues } from "lit";
+import type { Conversation } from "../conversation/conversation.ts";
 import { PublicElement } from "../core/element.ts";
+import { pressedTab } from "../core/input.ts";
 import { session } from "../core/session.ts";
 import type { ActionSource, MessageActions } from "../message/actions.ts";
 
@@ -32,9 +34,50 @@ export abstract class ConversationElement extends PublicElement implements Actio
    */
   declare messageActions?: MessageActions;
 
+  /** The part that holds the focus until the field is there. */
+  #holder?: Element | null;
+
+  /**
+   * focus puts the cursor into the field for a new message. If the room is still
+   * loading, that happens later, unless the focus has moved on by then.
+   */
+  focus(options?: FocusOptions) {
+    if (this.isConnected && !this.hasUpdated) this.performUpdate();
+    super.focus(options);
+
+    // A dialog that traps Tab wants the first or the last stop.
+    const focused = this.shadowRoot?.activeElement;
+    const isDone = pressedTab || focused?.matches("chat-composer textarea");
+    this.#holder = isDone ? undefined : focused;
+    this.requestUpdate();
+  }
+
+  get #holdsFocus(): boolean {
+    return !!this.#holder && this.#holder === this.shadowRoot!.activeElement;
+  }
+
   protected update(changed: PropertyValues) {
+    if (!this.#holdsFocus) this.#holder = undefined;
     super.update(changed);
+    if (this.#holder) void this.#passFocus();
+
     this.renderRoot.querySelector(".frame")!.classList.toggle("bubbles", this.layout === "bubbles");
     if (changed.has("voiceMessages")) session.notify(); // for the composers
+  }
+
+  /** #passFocus moves the focus from its holder to a room that has loaded. */
+  async #passFocus() {
+    // The start of the session replaces all parts.
+    if (!this.#holder!.isConnected) {
+      super.focus({ preventScroll: true });
+      this.#holder = this.shadowRoot!.activeElement;
+    }
+
+    const conversation = this.renderRoot.querySelector<Conversation>("chat-conversation");
+    await conversation?.updateComplete;
+    if (!this.#holdsFocus || !conversation?.querySelector("chat-composer")) return;
+
+    this.#holder = undefined;
+    await conversation.focus();
   }
 }
