@@ -14,6 +14,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"google.golang.org/protobuf/proto"
 
+	"example.com/chat/internal/dev/golden"
 	"example.com/chat/internal/state/fsmpb"
 	"example.com/chat/internal/state/statetest"
 )
@@ -74,6 +75,9 @@ func newHarness(t testing.TB) *harness {
 	h := &harness{t: t, db: db, state: s, nowMS: time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC).UnixMilli()}
 	h.applyEntry(h.newCommand(Actor{}, nil, &FormCluster{ClusterId: "c"}),
 		h.newCommand(Actor{}, nil, &RaiseLevel{Level: CurrentLevel}))
+	if golden.IsWriting() {
+		t.Cleanup(h.recordLog)
+	}
 	return h
 }
 

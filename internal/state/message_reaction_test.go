@@ -119,6 +119,28 @@ func TestReact_Everybody(t *testing.T) {
 	}
 }
 
+// TestReact_RemoveWithoutRight: a member who may no longer react cannot remove an
+// earlier reaction either.
+func TestReact_RemoveWithoutRight(t *testing.T) {
+	r := newTeam(t)
+	r.mustApply(r.alice, &SendMessage{Target: ToRoom(r.room), Text: "news"})
+	direct := r.mustApply(r.alice, &SendMessage{Target: ToUser("eve"), Text: "hello"}).Room
+	for _, room := range []uint64{r.room, direct} {
+		r.mustApply(r.eve, &React{Room: room, Seq: 1, Key: "x"})
+		r.mustApply(r.alice, &React{Room: room, Seq: 1, Key: "y"})
+	}
+	r.mustApply(r.alice, &UpdateRoom{Room: r.room, Rules: &Rules{React: RoleOwner}})
+	r.mustApply(r.alice, &BlockAccount{Name: "eve"})
+
+	for _, tt := range []struct {
+		room      uint64
+		rejection error
+	}{{r.room, chaterr.ErrNotAllowed}, {direct, chaterr.ErrNotAccepted}} {
+		removal := &React{Room: tt.room, Seq: 1, Key: "x", Remove: true}
+		assert.IsError(t, Err(r.apply(r.eve, nil, removal)), tt.rejection)
+	}
+}
+
 // cleanReactions applies all commands that the leader would propose, and
 // returns their number.
 func (h *harness) cleanReactions() (commands int) {

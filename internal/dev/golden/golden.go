@@ -21,6 +21,9 @@ func Path(level int, name string) string {
 	return filepath.Join("testdata", fmt.Sprintf("level%d-%s", level, name))
 }
 
+// IsWriting reports whether the tests run with -write-golden.
+func IsWriting() bool { return *write }
+
 // ShouldWrite reports whether a test has to write the golden files of its
 // package for the current level. It ends the test if that would replace the
 // files of a released level, or if they are missing and nobody writes them.
