@@ -23,7 +23,9 @@ import (
 // stops at an entry that it does not understand. So each release that adds to
 // the log has a higher level. A cluster rises to that level when a command or
 // an operator needs it, and all its servers support it.
-const CurrentLevel = 1
+//
+// Level 2 lets a member who may no longer react remove an earlier reaction.
+const CurrentLevel = 2
 
 // firstLevel is the level of a state without entries, in every version.
 const firstLevel = 1

@@ -526,6 +526,8 @@ func (t *tx) react(c *React) *Result {
 		return invalid("a reaction cannot be added for everybody; set remove, or omit everybody")
 	case c.Everybody:
 		return t.clearReaction(m, c.Key)
+	case c.Remove && t.batch.meta.Level >= 2:
+		// A member who may no longer react can still remove their own reaction.
 	case t.isBlockedByPeer(&m.access), !c.Remove && t.blocks(m.Sender, t.account):
 		return newRejection(fsmpb.Reason_REASON_NOT_ACCEPTED)
 	case m.role < m.roleToReact():

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/alecthomas/assert/v2"
+	"google.golang.org/protobuf/proto"
 
 	"example.com/chat/internal/base/chaterr"
 )
@@ -119,8 +120,8 @@ func TestReact_Everybody(t *testing.T) {
 	}
 }
 
-// TestReact_RemoveWithoutRight: a member who may no longer react cannot remove an
-// earlier reaction either.
+// TestReact_RemoveWithoutRight: a member who may no longer react can remove their
+// own reaction from level 2 on, and can do nothing else.
 func TestReact_RemoveWithoutRight(t *testing.T) {
 	r := newTeam(t)
 	r.mustApply(r.alice, &SendMessage{Target: ToRoom(r.room), Text: "news"})
@@ -129,15 +130,26 @@ func TestReact_RemoveWithoutRight(t *testing.T) {
 		r.mustApply(r.eve, &React{Room: room, Seq: 1, Key: "x"})
 		r.mustApply(r.alice, &React{Room: room, Seq: 1, Key: "y"})
 	}
-	r.mustApply(r.alice, &UpdateRoom{Room: r.room, Rules: &Rules{React: RoleOwner}})
-	r.mustApply(r.alice, &BlockAccount{Name: "eve"})
 
 	for _, tt := range []struct {
 		room      uint64
+		change    proto.Message
 		rejection error
-	}{{r.room, chaterr.ErrNotAllowed}, {direct, chaterr.ErrNotAccepted}} {
+	}{
+		{r.room, &UpdateRoom{Room: r.room, Rules: &Rules{React: RoleOwner}}, chaterr.ErrNotAllowed},
+		{direct, &BlockAccount{Name: "eve"}, chaterr.ErrNotAccepted},
+	} {
+		r.mustApply(r.alice, tt.change)
 		removal := &React{Room: tt.room, Seq: 1, Key: "x", Remove: true}
-		assert.IsError(t, Err(r.apply(r.eve, nil, removal)), tt.rejection)
+		assert.IsError(t, r.newView().DryRun(r.newCommand(r.eve, nil, removal), firstLevel, r.nowMS), tt.rejection)
+		r.mustApply(r.eve, removal)
+
+		assert.IsError(t, Err(r.apply(r.eve, nil, &React{Room: tt.room, Seq: 1, Key: "x"})), tt.rejection)
+		assert.IsError(t, Err(r.apply(r.eve, nil, &React{Room: tt.room, Seq: 1, Key: "y"})), tt.rejection)
+		clearing := &React{Room: tt.room, Seq: 1, Key: "y", Remove: true, Everybody: true}
+		assert.IsError(t, Err(r.apply(r.eve, nil, clearing)), chaterr.ErrNotAllowed)
+		r.mustApply(r.eve, &React{Room: tt.room, Seq: 1, Key: "y", Remove: true}) // has no effect
+		r.checkReactions(tt.room, 1, "y1 alice[y]")
 	}
 }
 

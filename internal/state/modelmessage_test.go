@@ -135,9 +135,10 @@ func (m *model) changeMessage(room *modelRoom, account, seq uint64, payload prot
 		return 0
 	}
 
+	reaction, _ := payload.(*React)
 	switch payload.(type) {
 	case *React, *PinMessage, *UpdateMessage:
-		if m.isBlockedByPeer(room, account) {
+		if m.isBlockedByPeer(room, account) && !reaction.GetRemove() {
 			return fsmpb.Reason_REASON_NOT_ACCEPTED
 		}
 	}

@@ -193,8 +193,10 @@ type MessageServiceClient interface {
 	// React adds a reaction of the caller to a message, or removes the reaction.
 	// Adding the same reaction again has no effect.
 	//
-	// Callers: members of the room, unless Rules.react names another role.
-	// Moderators and the owner can always remove a reaction for everybody.
+	// Callers: members of the room, unless Rules.react names another role. From
+	// feature level 2 on, a member can remove their own reaction despite that rule
+	// or a block. Moderators and the owner can always remove a reaction for
+	// everybody.
 	//
 	// Reasons:
 	//
@@ -205,9 +207,8 @@ type MessageServiceClient interface {
 	//     reaction that the message already has.
 	//   - LIMIT (RESOURCE_EXHAUSTED) if the message already has 32 different
 	//     reactions or 8 reactions of the caller.
-	//   - NOT_ACCEPTED (PERMISSION_DENIED) in a direct room whose other user
-	//     blocks the caller, and for a new reaction if the sender of the message
-	//     blocks the caller.
+	//   - NOT_ACCEPTED (PERMISSION_DENIED) for a new reaction if the sender of the
+	//     message or the other user of a direct room blocks the caller.
 	//
 	// Retry: safe.
 	React(ctx context.Context, in *ReactRequest, opts ...grpc.CallOption) (*ReactResponse, error)
@@ -623,8 +624,10 @@ type MessageServiceServer interface {
 	// React adds a reaction of the caller to a message, or removes the reaction.
 	// Adding the same reaction again has no effect.
 	//
-	// Callers: members of the room, unless Rules.react names another role.
-	// Moderators and the owner can always remove a reaction for everybody.
+	// Callers: members of the room, unless Rules.react names another role. From
+	// feature level 2 on, a member can remove their own reaction despite that rule
+	// or a block. Moderators and the owner can always remove a reaction for
+	// everybody.
 	//
 	// Reasons:
 	//
@@ -635,9 +638,8 @@ type MessageServiceServer interface {
 	//     reaction that the message already has.
 	//   - LIMIT (RESOURCE_EXHAUSTED) if the message already has 32 different
 	//     reactions or 8 reactions of the caller.
-	//   - NOT_ACCEPTED (PERMISSION_DENIED) in a direct room whose other user
-	//     blocks the caller, and for a new reaction if the sender of the message
-	//     blocks the caller.
+	//   - NOT_ACCEPTED (PERMISSION_DENIED) for a new reaction if the sender of the
+	//     message or the other user of a direct room blocks the caller.
 	//
 	// Retry: safe.
 	React(context.Context, *ReactRequest) (*ReactResponse, error)

@@ -1212,8 +1212,10 @@ paths:
         React adds a reaction of the caller to a message, or removes the reaction.
         Adding the same reaction again has no effect.
       description: |-
-        Callers: members of the room, unless Rules.react names another role.
-        Moderators and the owner can always remove a reaction for everybody.
+        Callers: members of the room, unless Rules.react names another role. From
+        feature level 2 on, a member can remove their own reaction despite that rule
+        or a block. Moderators and the owner can always remove a reaction for
+        everybody.
 
         Reasons:
 
@@ -1224,9 +1226,8 @@ paths:
             reaction that the message already has.
           - LIMIT (RESOURCE_EXHAUSTED) if the message already has 32 different
             reactions or 8 reactions of the caller.
-          - NOT_ACCEPTED (PERMISSION_DENIED) in a direct room whose other user
-            blocks the caller, and for a new reaction if the sender of the message
-            blocks the caller.
+          - NOT_ACCEPTED (PERMISSION_DENIED) for a new reaction if the sender of the
+            message or the other user of a direct room blocks the caller.
 
         Retry: safe.
       operationId: MessageService_React

@@ -4,9 +4,11 @@ package browsertest
 
 import (
 	"flag"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -17,6 +19,7 @@ import (
 
 	"example.com/chat/internal/dev/checkout"
 	"example.com/chat/internal/dev/must"
+	"example.com/chat/rpc/client"
 )
 
 var fromRevision = flag.String("from", "", "the git `revision` from which TestUpgrade upgrades")
@@ -38,7 +41,7 @@ func TestUpgrade(t *testing.T) {
 	sink := startWebhook(t)
 	u := &upgradeTest{t: t, fleet: startFleet(t, older, sink.flags...)}
 	u.corpus = newCorpus(u.fleet)
-	u.senders = []*goSender{startSender(u.fleet, older), startSender(u.fleet, newer)}
+	u.startSenders("client", older, newer)
 	u.tabs = newUpgradeTabs(u.fleet)
 	u.tabs.open(older, older)
 	u.checkWhileIndexing()
@@ -50,23 +53,18 @@ func TestUpgrade(t *testing.T) {
 	u.deploy("rollback on empty disks", newer, older, u.replaceNodes)
 	u.deploy("upgrade on empty disks", older, newer, u.replaceNodes)
 
-	for _, s := range u.senders {
-		s.stop()
-		s.checkStored(u.fleet)
-		sink.expect(s.sent.all())
-	}
+	u.stopSenders(sink)
+	u.checkContinuousBackup(older, newer) // leaders of both versions have written it
 
-	// Leaders of both versions have written the continuous backup.
-	u.fleet.waitForBackup()
-	for _, v := range []*version{older, newer} {
-		v.run("verify", "--bucket", u.fleet.bucket)
-		restored := u.fleet.restore(v)
-		u.corpus.check(restored)
-		for _, s := range u.senders {
-			s.checkStored(restored)
-		}
-		restored.kill()
+	level := u.fleet.status().PendingLevel
+	if level == 0 {
+		t.Log("both versions have the same feature level")
+		return
 	}
+	u.startSenders("lateclient", older, newer)
+	u.completeUpgrade(level, older, newer)
+	u.stopSenders(sink)
+	u.checkContinuousBackup(newer)
 }
 
 // upgradeTest is the cluster of TestUpgrade and its users.
@@ -78,6 +76,78 @@ type upgradeTest struct {
 	tabs    *upgradeTabs
 
 	firstMixed sync.Once // opens the pages of the new version
+}
+
+// startSenders starts a Go client of each version, with a new user.
+func (u *upgradeTest) startSenders(suffix string, versions ...*version) {
+	u.senders = nil
+	for _, v := range versions {
+		u.senders = append(u.senders, startSender(u.fleet, v, v.name+suffix))
+	}
+}
+
+func (u *upgradeTest) stopSenders(sink *webhookReceiver) {
+	for _, s := range u.senders {
+		s.stop()
+		s.checkStored(u.fleet)
+		sink.expect(s.sent.all())
+	}
+}
+
+// checkContinuousBackup lets each version verify and restore the bucket.
+func (u *upgradeTest) checkContinuousBackup(versions ...*version) {
+	u.fleet.waitForBackup()
+	for _, v := range versions {
+		v.run("verify", "--bucket", u.fleet.bucket)
+		restored := u.fleet.restore(v)
+		u.corpus.check(restored)
+		for _, s := range u.senders {
+			s.checkStored(restored)
+		}
+		restored.kill()
+	}
+}
+
+// completeUpgrade is the section "Complete the upgrade" of the guide.
+func (u *upgradeTest) completeUpgrade(level int, older, newer *version) {
+	u.t.Log("==== feature level", level)
+	removeReaction := u.reactAndGetBlocked()
+	if u.fleet.status().Level == 1 {
+		assert.IsError(u.t, removeReaction(), client.ErrNotAccepted)
+	}
+
+	u.fleet.runTool(newer, "raise-level", fmt.Sprint(level), "--yes")
+	assert.Equal(u.t, level, u.fleet.status().Level)
+	assert.NoError(u.t, removeReaction())
+	waitForConsistencyCheck := u.fleet.expectConsistencyCheck()
+	u.check()
+
+	// The old version rejects a data directory, and the new one continues in it.
+	n := u.fleet.findFollower(newer)
+	u.stop(n)
+	out, err := exec.CommandContext(u.t.Context(), older.standalone, slices.Concat(n.identity(), u.fleet.flags)...).CombinedOutput()
+	assert.Error(u.t, err)
+	assert.Contains(u.t, string(out), fmt.Sprint("level ", level))
+
+	u.fleet.start(n, newer)
+	u.fleet.waitUntilHealthy()
+	u.check()
+	waitForConsistencyCheck()
+}
+
+// reactAndGetBlocked returns a call that only level 2 allows: a blocked user
+// removes their reaction in a direct room.
+func (u *upgradeTest) reactAndGetBlocked() (remove func() error) {
+	ctx := u.t.Context()
+	blocker, reactor := u.fleet.register("blocker"), u.fleet.register("reactor")
+	sent := must.Get(blocker.Send(ctx, client.ToUser("reactor"), client.Draft{Text: "hello"}))
+	must.Get(reactor.React(ctx, sent.RoomID, sent.Seq, "👎"))
+	must.Do(blocker.Block(ctx, "reactor"))
+
+	return func() error {
+		_, err := reactor.RemoveReaction(ctx, sent.RoomID, sent.Seq, "👎")
+		return err
+	}
 }
 
 // deploy moves the cluster to another version, with restartNodes or

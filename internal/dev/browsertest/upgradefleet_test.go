@@ -191,6 +191,8 @@ func (f *fleet) toolArgs(args ...string) []string {
 // fleetStatus is the output of the tool status.
 type fleetStatus struct {
 	Leader            string
+	Level             int
+	PendingLevel      int `json:"pending_level"`
 	FailuresTolerated int `json:"failures_tolerated"`
 	Servers           []fleetServer
 	Backup            struct {

@@ -34,9 +34,9 @@ type goSender struct {
 	hasStopped     atomic.Bool
 }
 
-func startSender(f *fleet, v *version) *goSender {
+func startSender(f *fleet, v *version, name string) *goSender {
 	t := f.t
-	s := &goSender{t: t, name: v.name + "client"}
+	s := &goSender{t: t, name: name}
 	user := f.register(s.name)
 	s.room = must.Get(user.CreateRoom(t.Context(), s.name)).ID
 
