@@ -5,17 +5,22 @@ import (
 	"crypto/tls"
 	"net"
 	"net/http"
+	"net/http/httptest"
 	"path/filepath"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
+	"go.uber.org/zap"
+	"go.uber.org/zap/zaptest/observer"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
 	"example.com/chat"
+	"example.com/chat/internal/base/wait"
 	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/dev/must"
 	"example.com/chat/rpc/chatpb"
@@ -61,6 +66,48 @@ func TestServe(t *testing.T) {
 	expectError(t, errorOf(l.Accept()), net.ErrClosed)
 	must.Do(<-served)
 	must.Do(node.Serve(listen()))
+}
+
+// TestServe_Panic: a panic in a handler is logged as an error with its stack,
+// also over HTTP/2, and after many connections have failed.
+func TestServe_Panic(t *testing.T) {
+	core, logs := observer.New(zap.ErrorLevel)
+	node := must.Get(chat.New(chat.Options{DataDir: filepath.Join(t.TempDir(), "data"), Logger: zap.New(core)}))
+	defer node.Close()
+
+	// The test server only provides a certificate, and a client that trusts it.
+	issuer := httptest.NewUnstartedServer(nil)
+	issuer.EnableHTTP2 = true
+	issuer.StartTLS()
+	defer issuer.Close()
+
+	l := must.Get(net.Listen("tcp", "127.0.0.1:0"))
+	broken := http.HandlerFunc(func(http.ResponseWriter, *http.Request) { panic("a bug of the application") })
+	config := &tls.Config{Certificates: issuer.TLS.Certificates}
+	go func() { _ = node.Serve(l, chat.WithHandler(broken), chat.WithTLS(config)) }() // until Close
+
+	for range 20 {
+		must.Get(http.Get("http://" + l.Addr().String())).Body.Close() // fails the handshake
+	}
+
+	overHTTP2 := issuer.Client()
+	roots := overHTTP2.Transport.(*http.Transport).TLSClientConfig.RootCAs
+	overHTTP1 := &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}}}
+	for _, c := range []*http.Client{overHTTP1, overHTTP2} {
+		assert.Error(t, errorOf(c.Get("https://"+l.Addr().String())))
+	}
+
+	for range wait.Ticks(within(t, 10*time.Second), time.Millisecond) { // HTTP/2 logs after its response
+		if logs.Len() == 2 {
+			break
+		}
+	}
+	assert.Equal(t, 2, logs.Len())
+	for _, line := range logs.All() {
+		assert.Equal(t, "handler panicked", line.Message)
+		assert.Contains(t, line.ContextMap()["error"].(string), "a bug of the application")
+		assert.Contains(t, line.ContextMap()["stack"].(string), "TestServe_Panic")
+	}
 }
 
 // TestDefaults_Grow starts a node with only a data directory, and then three

@@ -7,6 +7,7 @@ import (
 	"log"
 	"net"
 	"net/http"
+	"regexp"
 	"strings"
 	"sync"
 	"time"
@@ -42,7 +43,7 @@ type Port struct {
 	Services []func(*grpc.Server)
 	// TLS is for both protocols; nil disables it.
 	TLS *tls.Config
-	// Logger receives failed handshakes and panics, at most ten a minute.
+	// Logger receives failed handshakes and panics, at most ten of each a minute.
 	Logger *zap.Logger
 }
 
@@ -151,16 +152,28 @@ func (p Port) newHandler() http.Handler {
 	})
 }
 
-// errorLog limits the lines of an [http.Server], which any client can cause.
+// errorLog passes the lines of an [http.Server] to a logger. Any client can
+// cause them, so they have a rate limit. Panics have a limit of their own, so
+// that failed handshakes cannot hide them.
 type errorLog struct {
-	logger *zap.Logger
-	lines  *rate.Limiter
+	logger           *zap.Logger
+	failures, panics *rate.Limiter
 }
 
-func newErrorLog(l *zap.Logger) errorLog { return errorLog{l, rate.NewLimiter(10.0/60, 10)} }
+func newErrorLog(l *zap.Logger) errorLog {
+	return errorLog{l, rate.NewLimiter(10.0/60, 10), rate.NewLimiter(10.0/60, 10)}
+}
+
+// panicLine matches how net/http and [socketCall.logPanic] report a panic. The
+// stack follows from the second line on.
+var panicLine = regexp.MustCompile(`^(http|http2|web): panic serving `)
 
 func (l errorLog) Write(line []byte) (int, error) {
-	if l.lines.Allow() {
+	switch isPanic := panicLine.Match(line); {
+	case isPanic && l.panics.Allow():
+		text, stack, _ := strings.Cut(string(line), "\n")
+		l.logger.Error("handler panicked", zap.String("error", text), zap.String("stack", stack))
+	case !isPanic && l.failures.Allow():
 		l.logger.Info("a connection has failed", zap.ByteString("error", line[:min(len(line), 4<<10)]))
 	}
 	return len(line), nil
