@@ -108,10 +108,11 @@ func login(ctx context.Context, s *session, in arguments) error {
 	unreadFrom := map[string]uint64{}
 	sources := []string{}
 	invitations := []client.Room{}
-	for r, err := range s.conversations(ctx) {
-		if err != nil {
-			return err
-		}
+	rooms, err := s.conversations(ctx)
+	if err != nil {
+		return err
+	}
+	for _, r := range rooms {
 		s.out.names.add(s.out.placeName(r))
 		if r.Role == client.RoleInvited {
 			invitations = append(invitations, r)

@@ -26,16 +26,16 @@ func archiveRoom(ctx context.Context, s *session, in arguments) error {
 }
 
 func listArchived(ctx context.Context, s *session, _ arguments) error {
-	shown := 0
-	for r, err := range s.client.ArchivedRooms(ctx) {
-		if err != nil {
-			return err
-		}
-		shown++
+	rooms, err := s.collectRooms(ctx, s.client.ArchivedRooms(ctx))
+	if err != nil {
+		return err
+	}
+
+	for _, r := range rooms {
 		s.out.print(map[string]any{"conversation": placeName(r), "id": r.ID, "unread": r.Unread},
 			"%-12s ID %s", s.out.placeName(r), r.ID)
 	}
-	if shown == 0 {
+	if len(rooms) == 0 {
 		s.out.hint("no archived conversations")
 	}
 	return nil

@@ -77,7 +77,7 @@ func init() {
 
 		{"Conversations", "join", "ROOM",
 			"join a public room, or accept an invitation, and open the room", changes, joinRoom},
-		{"Conversations", "query", "NAME", "open the direct room with a user", changes, openDirect},
+		{"Conversations", "query", "NAME", "open the direct room with a user, even if the name looks like an ID", changes, openDirect},
 		{"Conversations", "leave", "[#ROOM]",
 			"close the open conversation; with #ROOM, end your membership or decline an invitation",
 			changes, leaveRoom},
@@ -258,7 +258,7 @@ func (c command) parse(rest, open string) (in arguments, err error) {
 			}
 			continue
 		case open != "" && c.omitsConversation(param, rest):
-			arg = open
+			arg = roomMark + open
 		case isPath(param):
 			arg, rest = cutPath(rest)
 		default:
@@ -417,7 +417,8 @@ func showHelp(_ context.Context, s *session, in arguments) error {
 	text := helpText() + "\n\n/help COMMAND explains a command.\n" +
 		"/query NAME or /join ROOM opens a conversation. " +
 		"There, each line is a message, and commands begin with a slash.\n" +
-		"ID is the number of a message there, and elsewhere bob:5 or #lobby:5."
+		"ID is the number of a message there, and elsewhere bob:5 or #lobby:5.\n" +
+		"A name must fit exactly one conversation. An ID such as #r7 or #lobby@r7 always works."
 	s.out.print(map[string]any{"commands": commandNames()}, "%s", trustedText(text))
 	return nil
 }

@@ -174,7 +174,7 @@ func TestCommands(t *testing.T) {
 			{bob, "messages", "hi @alice"},
 			{bob, "decline plans", "you have left #plans"},
 			{alice, "/invite bob", "is invited"},
-			{bob, "accept plans", "you are in #plans (2 members)"},
+			{bob, "accept plans", "you are in #plans (private, 2 members)"},
 			{alice, "/remove bob", "* bob is not in #plans any more\n"},
 			{alice, "/leave #plans", "you have left #plans"},
 			{alice, "archive #lobby", "#lobby is archived"},

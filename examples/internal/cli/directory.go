@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -26,9 +25,9 @@ const (
 type directory struct {
 	read func(ids []string) ([]client.Account, error)
 
-	mu      sync.Mutex        // guards the fields below
-	names   map[string]string // by ID
-	expires time.Time
+	mu       sync.Mutex                // guards the fields below
+	profiles map[string]client.Profile // by ID
+	expires  time.Time
 }
 
 // newDirectory returns a directory that makes calls until ctx ends.
@@ -40,17 +39,18 @@ func newDirectory(ctx context.Context, c *client.Client) *directory {
 	}}
 }
 
-// displayName returns "" if a user has none, or if it cannot be read.
-func (d *directory) displayName(id string) string {
-	d.load(id)
-	return d.knownName(id)
+// profile returns the zero Profile if there is no such user, or if the profile
+// cannot be read.
+func (d *directory) profile(id string) client.Profile {
+	_ = d.load(id) // a text without the name is still useful
+	return d.known(id)
 }
 
-// knownName is displayName without a call.
-func (d *directory) knownName(id string) string {
+// known is profile without a call.
+func (d *directory) known(id string) client.Profile {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return d.names[id]
+	return d.profiles[id]
 }
 
 // remember keeps the display name that has come with a message.
@@ -58,22 +58,22 @@ func (d *directory) remember(p client.Profile) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.expireLocked()
-	d.names[p.Name] = p.DisplayName
+	d.profiles[p.Name] = p
 }
 
 func (d *directory) expireLocked() {
 	if time.Now().After(d.expires) {
-		d.names = map[string]string{}
+		d.profiles = map[string]client.Profile{}
 		d.expires = time.Now().Add(directoryTime)
 	}
 }
 
 // load reads the display names that the directory lacks.
-func (d *directory) load(ids ...string) {
+func (d *directory) load(ids ...string) error {
 	d.mu.Lock()
 	d.expireLocked()
 	missing := slices.DeleteFunc(slices.Clone(ids), func(id string) bool {
-		_, ok := d.names[id]
+		_, ok := d.profiles[id]
 		return ok || id == ""
 	})
 	d.mu.Unlock()
@@ -81,18 +81,19 @@ func (d *directory) load(ids ...string) {
 	for chunk := range slices.Chunk(missing, maxAccountsPerCall) {
 		accounts, err := d.read(chunk)
 		if err != nil {
-			return // a text without the name is still useful
+			return err
 		}
 
 		d.mu.Lock()
 		for _, id := range chunk {
-			d.names[id] = ""
+			d.profiles[id] = client.Profile{}
 		}
 		for _, a := range accounts {
-			d.names[a.Name] = a.DisplayName
+			d.profiles[a.Name] = client.Profile{Name: a.Name, DisplayName: a.DisplayName}
 		}
 		d.mu.Unlock()
 	}
+	return nil
 }
 
 // userName returns the name under which a user is shown. Scripts need IDs, so
@@ -102,9 +103,9 @@ func (p printer) userName(name string) string {
 		return name
 	}
 	if p.avoidsCalls {
-		return cmp.Or(p.directory.knownName(name), "somebody")
+		return cmp.Or(p.directory.known(name).DisplayName, "somebody")
 	}
-	return cmp.Or(p.directory.displayName(name), unnamedUser)
+	return cmp.Or(p.directory.profile(name).DisplayName, unnamedUser)
 }
 
 // userNameWithID is userName for the lists from which the user takes the
@@ -114,77 +115,4 @@ func (p printer) userNameWithID(name string) string {
 		return shown + " <" + name + ">"
 	}
 	return name
-}
-
-// placeName is like the function placeName, but shows display names in place of
-// the IDs and keys of the application, unless the output is JSON. From then on,
-// Tab completes the name of a room with a key.
-func (p printer) placeName(r client.Room) string {
-	switch {
-	case p.json:
-		return placeName(r)
-	case r.Key != "":
-		name := p.directory.keyedRoomName(r)
-		p.names.add(name) // a printed object has only the key
-		return name
-	case r.Peer != "" && p.directory != nil:
-		return p.directory.placeName(r)
-	}
-	return placeName(r)
-}
-
-// keyedRoomName returns one word for a room with a key, such as #Ada_Byron@r7:
-// its display name or else its other members, and its ID. d may be nil.
-//
-// Users choose display names, and many rooms share them. So the name is only a
-// label, and commands find the room by the ID; see cutLabel.
-func (d *directory) keyedRoomName(r client.Room) string {
-	label := toWord(r.DisplayName)
-	if label == "" {
-		label = toWord(strings.Join(d.displayNames(r.OtherMembers), " "))
-	}
-	if label == "" {
-		return roomMark + r.ID
-	}
-	return labelRoom(label, r)
-}
-
-// displayNames is displayName for several users. A nil directory returns ids.
-func (d *directory) displayNames(ids []string) (names []string) {
-	if d == nil {
-		return ids
-	}
-	d.load(ids...)
-	for _, id := range ids {
-		names = append(names, d.knownName(id))
-	}
-	return names
-}
-
-// placeName returns the display name of the peer in a direct room as one word,
-// so that commands accept it.
-func (d *directory) placeName(r client.Room) string {
-	if word := toWord(d.displayName(r.Peer)); word != "" {
-		return escapeName(word, r)
-	}
-	return placeName(r)
-}
-
-// toWord turns a display name into one argument of a command.
-func toWord(displayName string) string {
-	return strings.TrimLeft(strings.Join(strings.Fields(displayName), "_"), roomMark)
-}
-
-// findUser returns the name of the account that a command means. The user may
-// have typed the name of a direct room, which a display name is part of.
-func (s *session) findUser(ctx context.Context, name string) (string, error) {
-	if s.out.directory == nil {
-		return name, nil
-	}
-	// Nobody must receive the messages for an ID by using it as a display name.
-	if accounts, err := s.client.Accounts(ctx, name); err != nil || len(accounts) > 0 {
-		return name, err
-	}
-	r, err := s.findInList(s.listCandidates(ctx, name), name)
-	return cmp.Or(r.Peer, name), err
 }

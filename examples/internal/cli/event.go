@@ -35,17 +35,32 @@ func (s *session) openName() string {
 	return ""
 }
 
+// openPlace returns the current name of the open conversation, or "".
+func (s *session) openPlace(ctx context.Context, p printer) string {
+	if id := s.openName(); id != "" {
+		return p.placeName(s.room(ctx, id))
+	}
+	return ""
+}
+
 func openDirect(ctx context.Context, s *session, in arguments) error {
 	if strings.HasPrefix(in.args[0], roomMark) {
 		return joinRoom(ctx, s, in)
 	}
-	user, err := s.findUser(ctx, in.args[0])
+
+	// An account comes first, so that this command reaches a user called r7.
+	user := in.args[0]
+	r, err := s.client.OpenDirect(ctx, user)
+	if errors.Is(err, client.ErrNoSuchUser) && s.out.directory != nil {
+		if r, err = s.findConversation(ctx, user); err == nil && r.Kind != client.DirectRoom {
+			err = client.ErrNoSuchUser
+		}
+	}
 	if err != nil {
 		return err
 	}
-	r, err := s.client.OpenDirect(ctx, user)
-	if err != nil {
-		return err
+	if !s.interactive {
+		s.out.hint("/send #%s TEXT writes to %s", r.ID, user)
 	}
 	return s.openConversation(ctx, r)
 }
@@ -64,6 +79,7 @@ func (s *session) openConversation(ctx context.Context, r client.Room) error {
 	if !s.interactive {
 		return nil
 	}
+	s.rooms.LoadOrStore(r.ID, r) // so that the prompt needs no call
 	s.open.Store(&conversation{room: r, shown: last})
 	s.out.names.add(s.out.placeName(r))
 	s.out.hint("each line is sent to %s; /leave goes back", s.out.placeName(r))
@@ -287,7 +303,9 @@ func (l *listener) show(ctx context.Context, e client.Event) {
 	hasLeft := e.Kind == client.MemberChanged && e.User == l.user && e.Member.Role < client.RoleInvited
 	if isOpen && hasLeft {
 		l.open.CompareAndSwap(open, nil)
-		l.prompt.setUser(l.out.userName(l.user), "")
+	}
+	if open != nil && (hasLeft || e.Kind == client.RoomChanged) {
+		l.prompt.setUser(l.out.userName(l.user), l.openPlace(ctx, l.out))
 	}
 }
 
@@ -300,6 +318,7 @@ func (l *listener) updateRoom(e client.Event, r client.Room) {
 		return
 	case e.Kind == client.RoomChanged:
 		e.Room.Notifications = r.Notifications
+		e.Room.OtherMembers = r.OtherMembers
 		r = e.Room
 	case e.Kind != client.MemberChanged, e.User == l.user:
 		return

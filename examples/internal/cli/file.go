@@ -16,13 +16,9 @@ import (
 )
 
 // uploadFile sends a file with an optional text.
-func uploadFile(ctx context.Context, s *session, in arguments) (err error) {
-	name := in.args[0]
-	to := client.ToRoom(name)
-	roomID := name
-	if open := s.open.Load(); open != nil && name == open.room.ID {
-		name = s.out.placeName(open.room)
-	} else if to, roomID, err = s.findTarget(ctx, name); err != nil {
+func uploadFile(ctx context.Context, s *session, in arguments) error {
+	to, roomID, err := s.findTarget(ctx, in.args[0])
+	if err != nil {
 		return err
 	}
 
@@ -30,7 +26,7 @@ func uploadFile(ctx context.Context, s *session, in arguments) (err error) {
 	if err != nil {
 		return err
 	}
-	return s.send(ctx, to, name, client.Draft{Text: in.arg(2), Attachments: []client.Attachment{file}})
+	return s.send(ctx, to, in.args[0], client.Draft{Text: in.arg(2), Attachments: []client.Attachment{file}})
 }
 
 // setAvatar sets or removes the picture of the user.

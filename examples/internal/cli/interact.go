@@ -129,11 +129,7 @@ func runInteractive(ctx context.Context, s *session, in *os.File, out io.Writer)
 	}
 
 	for !s.exited && ctx.Err() == nil {
-		place := ""
-		if open := s.open.Load(); open != nil {
-			place = s.out.placeName(open.room)
-		}
-		s.prompt.setUser(s.out.userName(s.user), place)
+		s.prompt.setUser(s.out.userName(s.user), s.openPlace(ctx, s.out))
 
 		commandCtx, interrupt := context.WithCancel(ctx)
 		line, err := read(interrupt)
@@ -210,13 +206,13 @@ func (s *session) executeLine(ctx context.Context, line inputLine) error {
 
 	if passwordCommand.MatchString(text) {
 		return usagef("not sent, because the line seems to contain a password; "+
-			"type a slash before a command, or use /send %s TEXT", s.out.placeName(open.room))
+			"type a slash before a command, or use /send %s TEXT", s.openPlace(ctx, s.out))
 	}
 
 	if !line.isPasted && strings.HasPrefix(text, "//") {
 		text = text[1:]
 	}
-	err := s.send(ctx, client.ToRoom(open.room.ID), s.out.placeName(open.room), client.Draft{Text: text})
+	err := s.send(ctx, client.ToRoom(open.room.ID), s.openPlace(ctx, s.out), client.Draft{Text: text})
 	if err != nil {
 		s.out.hint("%s", s.prompt.current()+line.text)
 	}

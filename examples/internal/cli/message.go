@@ -36,15 +36,29 @@ func sendMessage(ctx context.Context, s *session, in arguments) error {
 	}
 }
 
-// findTarget returns the target for a name. roomID is empty for the name of a
-// user, because the first message creates the direct room.
+// findTarget is findConversation for a new message. There, a room needs its
+// roomMark, and a user needs no direct room yet: roomID may be empty.
 func (s *session) findTarget(ctx context.Context, name string) (to client.Target, roomID string, err error) {
-	if strings.HasPrefix(name, roomMark) {
-		r, err := s.findConversation(ctx, name)
-		return client.ToRoom(r.ID), r.ID, err
+	isRoom := strings.HasPrefix(name, roomMark)
+	isID := idPattern.MatchString(name)
+	if isID && !isRoom {
+		// The name may be copied from the sender of a message.
+		if accounts, _ := s.client.Accounts(ctx, name); len(accounts) > 0 {
+			return to, "", usagef("%s is an ID and also a user; use #%[1]s for the ID, or /query %[1]s for the user", name)
+		}
 	}
-	user, err := s.findUser(ctx, name)
-	return client.ToUser(user), "", err
+
+	mayBeUser := !isRoom && !isID
+	isPlain := mayBeUser && !threadPattern.MatchString(name)
+	if isPlain && (s.out.directory == nil || s.out.directory.profile(name).Name != "") {
+		return client.ToUser(name), "", nil
+	}
+
+	r, err := s.findConversation(ctx, name)
+	if mayBeUser && (errors.Is(err, client.ErrNoSuchRoom) || r.Kind == client.PublicRoom || r.Kind == client.PrivateRoom) {
+		return client.ToUser(name), "", nil
+	}
+	return client.ToRoom(r.ID), r.ID, err
 }
 
 // send sends a message and confirms it. name is the name of the conversation in
@@ -276,15 +290,13 @@ func (s *session) forEachRoom(
 
 // showMessages shows one conversation, or the latest messages of all.
 func showMessages(ctx context.Context, s *session, in arguments) error {
-	name := in.arg(0)
+	name, number := in.arg(0), in.arg(1)
+	if number == "" && parseNumber(name, new(int)) {
+		name, number = "", name
+	}
 	count := 0
-	var n int
-	isNumber := parseNumber(name, &n)
-	if isNumber && len(in.args) == 1 {
-		name = s.openName()
-		count = n
-	} else if !parseNumber(in.arg(1), &count) {
-		return usagef("%q is not a number from 1 to 10000", in.arg(1))
+	if !parseNumber(number, &count) {
+		return usagef("%q is not a number from 1 to 10000", number)
 	}
 
 	name = cmp.Or(name, s.openName())
@@ -327,16 +339,12 @@ func (s *session) showConversation(ctx context.Context, r client.Room, count int
 
 // showAll shows the latest messages of all conversations.
 func (s *session) showAll(ctx context.Context, q client.Query) error {
-	var rooms []client.Room
-	for r, err := range s.conversations(ctx) {
-		if err != nil {
-			return err
-		}
-		if r.Role != client.RoleInvited {
-			rooms = append(rooms, r)
-		}
+	rooms, err := s.conversations(ctx)
+	if err != nil {
+		return err
 	}
-	_, err := s.show(ctx, rooms, q, viewAll)
+	rooms = slices.DeleteFunc(rooms, func(r client.Room) bool { return r.Role == client.RoleInvited })
+	_, err = s.show(ctx, rooms, q, viewAll)
 	return err
 }
 

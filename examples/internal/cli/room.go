@@ -5,212 +5,17 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"iter"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
-	"example.com/chat/examples/internal/config"
 	"example.com/chat/rpc/client"
 )
 
-// roomMark precedes the names of rooms, to distinguish them from users.
-const roomMark = "#"
-
-// placeName returns the name with which the user refers to a conversation:
-// #support for a room, bob for the direct room with bob, and #support:5 for a
-// thread.
-func placeName(r client.Room) string {
-	switch {
-	case r.Kind == client.Thread:
-		return r.Name // see nameThread
-	case r.Kind != client.DirectRoom:
-		return escapeName(roomMark+r.Name, r)
-	case r.Peer == "":
-		return r.ID // the account was deleted
-	case strings.HasPrefix(r.Peer, roomMark):
-		return labelRoom(r.Peer, r) // or the user could pose as a room
-	default:
-		return escapeName(r.Peer, r)
-	}
-}
-
-// nameWithID matches the names by which commands find a room through its ID:
-// r7, #r7, and #Ada_Byron@r7.
-var nameWithID = regexp.MustCompile(`^(?:#?|#.*@)(r[1-9]\d*)$`)
-
-// labelRoom returns a name such as #Ada_Byron@r7.
-func labelRoom(label string, r client.Room) string {
-	return roomMark + strings.TrimPrefix(label, roomMark) + "@" + r.ID
-}
-
-// cutLabel turns #Ada_Byron@r7 into #r7, and returns other names unchanged.
-func cutLabel(name string) string {
-	if !strings.HasPrefix(name, roomMark) {
-		return name
-	}
-	return nameWithID.ReplaceAllString(name, roomMark+"$1")
-}
-
-// escapeName adds the ID of a room to a name that would lead to another room.
-// Anybody can call a room r7 or party@r7.
-func escapeName(name string, r client.Room) string {
-	if nameWithID.MatchString(name) {
-		return labelRoom(name, r)
-	}
-	return name
-}
-
-// escapedName matches the names that escapeName has changed, without roomMark.
-var escapedName = regexp.MustCompile(`^((?:.*@)?r[1-9]\d*)@r[1-9]\d*$`)
-
-// unescapeName returns the name of a room as the cluster knows it: lobby for
-// #lobby, and r2 for #r2@r9.
-func unescapeName(name string) string {
-	return escapedName.ReplaceAllString(strings.TrimPrefix(name, roomMark), "$1")
-}
-
-// endsWithNumber matches the ID of a message, which is also the name of its
-// thread.
-var endsWithNumber = regexp.MustCompile(`.:[1-9]\d*$`)
-
-// findConversation returns the conversation of this user that has the given
-// name or ID. It accepts all forms of placeName, and the name of a room without
-// roomMark if no direct room has that name.
-func (s *session) findConversation(ctx context.Context, name string) (client.Room, error) {
-	name = cutLabel(name)
-	found, err := s.findInList(s.listCandidates(ctx, name), name)
-	switch {
-	case err != nil:
-		return found, err
-	case endsWithNumber.MatchString(name):
-		return s.findThreadOrRoom(ctx, name, found)
-	case found.ID != "":
-		return found, nil
-	}
-
-	// The list of rooms has no threads, so the name may be the ID of a thread.
-	if r, err := s.client.Room(ctx, strings.TrimPrefix(name, roomMark)); err == nil {
-		return s.nameThread(ctx, r), nil
-	}
-	if found, err = s.findInList(s.client.ArchivedRooms(ctx), name); err != nil || found.ID != "" {
-		return found, err
-	}
-
-	if strings.HasPrefix(name, roomMark) {
-		return found, client.ErrNotMember
-	}
-	if r, err := s.findConversation(ctx, roomMark+name); err == nil {
-		return r, nil // the user has omitted the mark
-	}
-	return found, client.ErrNoSuchRoom
-}
-
-// findThreadOrRoom resolves a name such as #staff:5, which can mean a thread,
-// but also a room, a user or a key. room is the listed room with that name, or
-// the zero Room.
-func (s *session) findThreadOrRoom(ctx context.Context, name string, room client.Room) (client.Room, error) {
-	// The keys and user IDs of the application come first, because users cannot
-	// choose them.
-	if room.Key != "" || (room.Peer == name && s.out.directory != nil) {
-		return room, nil
-	}
-	if archived, err := s.client.RoomByKey(ctx, strings.TrimPrefix(name, roomMark)); err == nil {
-		return archived, nil
-	}
-
-	thread, err := s.findThread(ctx, name)
-	switch {
-	case room.ID == "":
-		return thread, err
-	case err == nil:
-		return client.Room{}, usagef("a thread and a room have the name %s; use %s for the thread, or %s for the room",
-			name, roomMark+thread.ID, roomMark+room.ID)
-	case errors.Is(err, client.ErrNotMember), errors.Is(err, client.ErrNoSuchRoom), errors.As(err, new(config.UsageError)):
-		return room, nil // there is no such thread
-	default:
-		return client.Room{}, err
-	}
-}
-
-// listCandidates lists the rooms that a name may mean. Two users can have the
-// same display name, so an archived room can make such a name ambiguous.
-func (s *session) listCandidates(ctx context.Context, name string) iter.Seq2[client.Room, error] {
-	if s.out.directory == nil || strings.HasPrefix(name, roomMark) || nameWithID.MatchString(name) {
-		return s.client.Rooms(ctx)
-	}
-	return concatRooms(s.client.Rooms(ctx), s.client.ArchivedRooms(ctx))
-}
-
-// concatRooms lists the rooms of one list after the other, until an error.
-func concatRooms(lists ...iter.Seq2[client.Room, error]) iter.Seq2[client.Room, error] {
-	return func(yield func(client.Room, error) bool) {
-		for _, list := range lists {
-			for r, err := range list {
-				if !yield(r, err) || err != nil {
-					return
-				}
-			}
-		}
-	}
-}
-
-// maxSearchedRooms is the number of rooms among which findInList looks for a
-// name. An archive can be much larger, and its older rooms need their IDs.
-const maxSearchedRooms = 5000
-
-// findInList returns the room of a list with a name or an ID, or the zero Room.
-// Case counts only in the IDs and the keys of the application.
-func (s *session) findInList(rooms iter.Seq2[client.Room, error], name string) (client.Room, error) {
-	bare, isRoom := strings.CutPrefix(name, roomMark)
-	var list []client.Room
-	for r, err := range rooms {
-		if err != nil || r.ID == bare || (r.Peer == name && !isRoom) {
-			return r, err
-		}
-		list = append(list, r)
-		if len(list) == maxSearchedRooms {
-			break
-		}
-	}
-
-	directory := s.out.directory
-	if directory != nil && !isRoom {
-		var peers []string
-		for _, r := range list {
-			peers = append(peers, r.Peer)
-		}
-		directory.load(peers...)
-	}
-
-	list = slices.DeleteFunc(list, func(r client.Room) bool {
-		switch {
-		case r.Key != "":
-			return placeName(r) != name
-		case r.Peer != "" && directory != nil:
-			return isRoom || directory.placeName(r) != name
-		default:
-			return !client.SameName(placeName(r), name)
-		}
-	})
-
-	switch len(list) {
-	case 0:
-		return client.Room{}, nil
-	case 1:
-		return list[0], nil
-	default:
-		return client.Room{}, usagef("two rooms have the name %s; use their IDs %s and %s",
-			name, cmp.Or(list[0].Peer, roomMark+list[0].ID), cmp.Or(list[1].Peer, roomMark+list[1].ID))
-	}
-}
-
-// findRoom returns the room of this user with a name. The name may lack
-// roomMark.
-func (s *session) findRoom(ctx context.Context, name string) (client.Room, error) {
-	r, err := s.findConversation(ctx, roomMark+strings.TrimPrefix(name, roomMark))
+// findRoom is findConversation for commands that take neither users nor threads.
+func (s *session) findRoom(ctx context.Context, name string, others ...client.Room) (client.Room, error) {
+	r, err := s.findConversation(ctx, roomMark+strings.TrimPrefix(name, roomMark), others...)
 	if r.Kind == client.Thread {
 		err = usagef("%s is a thread; name its room %s", r.Name, s.out.placeName(s.room(ctx, r.ParentID)))
 	}
@@ -232,15 +37,30 @@ func createRoom(ctx context.Context, s *session, in arguments) error {
 }
 
 func joinRoom(ctx context.Context, s *session, in arguments) error {
-	r, err := s.findRoom(ctx, in.args[0])
+	name := strings.TrimPrefix(in.args[0], roomMark)
+	id := idPattern.FindStringSubmatch(name)
+	if id != nil {
+		name = id[1] // without a public directory, only its name finds a room
+	}
+
+	// The search only helps to tell rooms apart, so it may fail.
+	var public []client.Room
+	for r, err := range s.client.SearchRooms(ctx, cmp.Or(name, in.args[0])) {
+		if err == nil && r.Role < client.RoleInvited && client.SameName(r.Name, name) && (id == nil || id[2] == r.ID) {
+			public = append(public, r)
+		}
+	}
+
+	r, err := s.findRoom(ctx, in.args[0], public...)
+	isUnknown := errors.Is(err, client.ErrNotMember) || errors.Is(err, client.ErrNoSuchRoom)
 	switch {
-	case err != nil && !errors.Is(err, client.ErrNotMember):
-		return err
-	case err != nil:
-		r, err = s.client.JoinRoom(ctx, unescapeName(in.args[0]))
-	case r.Role == client.RoleInvited:
+	case isUnknown && id != nil && public == nil:
+		r, err = s.client.AcceptInvitation(ctx, id[2]) // also joins a public room
+	case isUnknown, err == nil && r.Role < client.RoleInvited:
+		r, err = s.client.JoinRoom(ctx, name)
+	case err == nil && r.Role == client.RoleInvited:
 		r, err = s.client.AcceptInvitation(ctx, r.ID)
-	case r.Archived:
+	case err == nil && r.Archived:
 		err = s.client.Unarchive(ctx, r.ID)
 	}
 	if err != nil {
@@ -252,12 +72,20 @@ func joinRoom(ctx context.Context, s *session, in arguments) error {
 // enterRoom tells the user about a room that the user has joined or created,
 // and opens the room if the client is interactive.
 func (s *session) enterRoom(ctx context.Context, r client.Room) error {
-	s.out.print(map[string]any{"room": r.Name, "id": r.ID, "members": r.Members}, "you are in %s (%s)%s",
-		s.out.placeName(r), plural(r.Members, "member"), strings.TrimSuffix("; topic: "+r.Topic, "; topic: "))
+	s.out.print(map[string]any{"room": roomField(r), "id": r.ID, "members": r.Members}, "you are in %s (%s)%s",
+		s.out.placeName(r), describeSize(r), strings.TrimSuffix("; topic: "+r.Topic, "; topic: "))
 	if !s.interactive {
 		return nil
 	}
 	return s.openConversation(ctx, r)
+}
+
+// describeSize returns a text such as "private, 2 members".
+func describeSize(r client.Room) string {
+	if r.Kind == client.PrivateRoom {
+		return "private, " + plural(r.Members, "member")
+	}
+	return plural(r.Members, "member")
 }
 
 func plural(n uint64, noun string) string {
@@ -268,16 +96,15 @@ func plural(n uint64, noun string) string {
 }
 
 func leaveRoom(ctx context.Context, s *session, in arguments) error {
-	open := s.open.Load()
 	if len(in.args) == 0 {
-		if open == nil {
+		name := s.openPlace(ctx, s.out)
+		switch open := s.open.Swap(nil); {
+		case open == nil:
 			return usagef("no conversation is open; /leave ROOM ends your membership in a room")
-		}
-		s.open.Store(nil)
-		if open.room.Kind == client.Thread {
-			s.out.hint("you still follow the thread; /notify none %s ends that", s.out.placeName(open.room))
-		} else if open.room.Kind != client.DirectRoom {
-			s.out.hint("you are still a member; /leave %s ends that", s.out.placeName(open.room))
+		case open.room.Kind == client.Thread:
+			s.out.hint("you still follow the thread; /notify none %s ends that", name)
+		case open.room.Kind != client.DirectRoom:
+			s.out.hint("you are still a member; /leave %s ends that", name)
 		}
 		return nil
 	}
@@ -290,7 +117,7 @@ func leaveRoom(ctx context.Context, s *session, in arguments) error {
 		return err
 	}
 
-	if open != nil && open.room.ID == r.ID {
+	if s.openName() == r.ID {
 		s.open.Store(nil)
 	}
 	s.out.print(map[string]any{"left": r.Name, "id": r.ID}, "you have left %s", s.out.placeName(r))
@@ -319,10 +146,14 @@ func deleteRoom(ctx context.Context, s *session, in arguments) error {
 
 // listRooms lists the rooms of the user, or the public rooms that match a
 // pattern.
-func listRooms(ctx context.Context, s *session, in arguments) error {
+func listRooms(ctx context.Context, s *session, in arguments) (err error) {
 	all := s.client.Rooms(ctx)
+	var own []client.Room // only for a search
 	if len(in.args) == 1 {
 		all = s.client.SearchRooms(ctx, in.args[0])
+		if own, err = s.collectRooms(ctx, s.client.Rooms(ctx), s.client.ArchivedRooms(ctx)); err != nil {
+			return err
+		}
 	}
 
 	shown := 0
@@ -340,22 +171,26 @@ func listRooms(ctx context.Context, s *session, in arguments) error {
 			continue
 		}
 
-		details := []string{plural(r.Members, "member")}
-		if r.Unread > 0 {
-			details = append(details, formatUnread(r.Unread)+" unread")
+		// The name of a room of others may lead to a room or a thread of this user.
+		name := s.out.placeName(r)
+		isTaken := slices.ContainsFunc(own, func(o client.Room) bool { return client.SameName(o.Name, r.Name) })
+		if r.Role < client.RoleInvited && (isTaken || threadPattern.MatchString(name)) {
+			name = labelRoom(r.Name, r)
 		}
-		if r.Kind == client.PrivateRoom {
-			details = append(details, "private")
+
+		details := describeSize(r)
+		if r.Unread > 0 {
+			details += ", " + formatUnread(r.Unread) + " unread"
 		}
 		object := map[string]any{
-			"room":    r.Name,
+			"room":    strings.TrimPrefix(name, roomMark),
 			"id":      r.ID,
 			"members": r.Members,
 			"unread":  r.Unread,
 			"private": r.Kind == client.PrivateRoom,
 			"topic":   r.Topic,
 		}
-		s.out.print(object, "%-12s %s  %s", s.out.placeName(r), strings.Join(details, ", "), r.Topic)
+		s.out.print(object, "%-12s %s  %s", name, details, r.Topic)
 	}
 
 	if shown == 0 {
@@ -367,17 +202,19 @@ func listRooms(ctx context.Context, s *session, in arguments) error {
 // printInvitation prints how to accept or to decline an invitation.
 func (p printer) printInvitation(r client.Room) {
 	place := p.placeName(r)
-	p.print(map[string]any{"room": r.Name, "id": r.ID, "inviter": r.Inviter},
+	p.print(map[string]any{"room": roomField(r), "id": r.ID, "inviter": r.Inviter},
 		"%s invites you to %s; /accept %s or /decline %s",
 		cmp.Or(p.userName(r.Inviter), "somebody"), place, place, place)
 }
 
 func listUnread(ctx context.Context, s *session, _ arguments) error {
+	rooms, err := s.conversations(ctx)
+	if err != nil {
+		return err
+	}
+
 	shown := 0
-	for r, err := range s.conversations(ctx) {
-		if err != nil {
-			return err
-		}
+	for _, r := range rooms {
 		if r.Unread == 0 || r.Role == client.RoleInvited {
 			continue
 		}
@@ -423,7 +260,7 @@ func listMembers(ctx context.Context, s *session, in arguments) error {
 			if role == 0 && m.ReadSeq > 0 {
 				read = fmt.Sprint("has read up to ", m.ReadSeq)
 			}
-			s.out.print(map[string]any{"room": r.Name, "user": m.Name, "role": m.Role.String(), "read": m.ReadSeq},
+			s.out.print(map[string]any{"room": roomField(r), "user": m.Name, "role": m.Role.String(), "read": m.ReadSeq},
 				"%-12s %-10s %s", cmp.Or(s.out.userNameWithID(m.Name), "(deleted)"), m.Role.String(), read)
 		}
 	}
@@ -438,7 +275,7 @@ func setTopic(ctx context.Context, s *session, in arguments) error {
 	if err != nil {
 		return err
 	}
-	s.confirm(r.ID, map[string]any{"room": r.Name, "topic": r.Topic}, "the topic of %s is: %s", s.out.placeName(r), r.Topic)
+	s.confirm(r.ID, map[string]any{"room": roomField(r), "topic": r.Topic}, "the topic of %s is: %s", s.out.placeName(r), r.Topic)
 	return nil
 }
 
@@ -452,7 +289,7 @@ func roleSetter(role client.Role) func(context.Context, *session, arguments) err
 		if err := s.client.SetRole(ctx, r.ID, in.args[1], role); err != nil {
 			return err
 		}
-		s.confirm(r.ID, map[string]any{"room": r.Name, "user": in.args[1], "role": role.String()},
+		s.confirm(r.ID, map[string]any{"room": roomField(r), "user": in.args[1], "role": role.String()},
 			"%s %s", s.out.userName(in.args[1]), describeRole(role, s.out.placeName(r)))
 		return nil
 	}
@@ -482,7 +319,7 @@ func endBan(ctx context.Context, s *session, in arguments) error {
 	if err := s.client.Unban(ctx, r.ID, user); err != nil {
 		return err
 	}
-	object := map[string]any{"room": r.Name, "user": user, "role": client.RoleNone.String()}
+	object := map[string]any{"room": roomField(r), "user": user, "role": client.RoleNone.String()}
 	s.out.print(object, "%s is no longer banned from %s", s.out.userName(user), s.out.placeName(r))
 	return nil
 }
@@ -607,7 +444,7 @@ func showRules(ctx context.Context, s *session, in arguments) error {
 	}
 
 	object := map[string]any{
-		"room":           r.Name,
+		"room":           roomField(r),
 		"slow_mode":      rules.SlowMode.String(),
 		"hide_history":   rules.HideHistory,
 		"guests_allowed": rules.GuestsAllowed,

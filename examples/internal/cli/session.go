@@ -57,15 +57,14 @@ type session struct {
 // name.
 func (s *session) room(ctx context.Context, id string) client.Room {
 	if r, ok := s.rooms.Load(id); ok {
-		return r.(client.Room)
+		return s.nameThread(ctx, r.(client.Room)) // its parent may have a new name
 	}
 	r, err := s.client.Room(ctx, id)
 	if err != nil {
 		return client.Room{ID: id, Kind: client.DirectRoom}
 	}
-	r = s.nameThread(ctx, r)
 	s.rooms.Store(id, r)
-	return r
+	return s.nameThread(ctx, r)
 }
 
 // confirm prints the result of a command, unless the listener shows the change

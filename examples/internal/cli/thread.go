@@ -16,13 +16,8 @@ func (s *session) nameThread(ctx context.Context, r client.Room) client.Room {
 	return r
 }
 
-// findThread returns the thread of the message with an ID.
-func (s *session) findThread(ctx context.Context, id string) (client.Room, error) {
-	room, seq, err := s.findMessage(ctx, id)
-	if err != nil {
-		return client.Room{}, err
-	}
-
+// findThread returns the thread of a message, or the zero Room.
+func (s *session) findThread(ctx context.Context, room string, seq uint64) (client.Room, error) {
 	// The root message may be hidden or expired, so the search uses the list of
 	// threads and not the message.
 	for thread, err := range s.client.Threads(ctx, room) {
@@ -30,27 +25,35 @@ func (s *session) findThread(ctx context.Context, id string) (client.Room, error
 			return s.nameThread(ctx, thread), err
 		}
 	}
-	return client.Room{}, usagef("%s has no thread; /thread %[1]s TEXT starts one", id)
+	return client.Room{}, nil
 }
 
-// conversations lists the rooms of this user, and then the followed threads.
-func (s *session) conversations(ctx context.Context) iter.Seq2[client.Room, error] {
-	return func(yield func(client.Room, error) bool) {
-		for r, err := range concatRooms(s.client.Rooms(ctx), s.client.FollowedThreads(ctx)) {
-			if !yield(s.nameThread(ctx, r), err) {
-				return
+// conversations returns the active rooms of this user and the followed threads.
+func (s *session) conversations(ctx context.Context) ([]client.Room, error) {
+	return s.collectRooms(ctx, s.client.Rooms(ctx), s.client.FollowedThreads(ctx))
+}
+
+// collectRooms returns the rooms of several lists.
+func (s *session) collectRooms(ctx context.Context, lists ...iter.Seq2[client.Room, error]) (rooms []client.Room, _ error) {
+	for _, list := range lists {
+		for r, err := range list {
+			if err != nil {
+				return nil, err
 			}
+			rooms = append(rooms, s.nameThread(ctx, r))
 		}
 	}
+	return rooms, nil
 }
 
 // openThread opens the thread of a message, or sends a text to it.
 func openThread(ctx context.Context, s *session, in arguments) error {
+	room, seq, err := s.findMessage(ctx, in.args[0])
+	if err != nil {
+		return err
+	}
+
 	if text := in.arg(1); text != "" {
-		room, seq, err := s.findMessage(ctx, in.args[0])
-		if err != nil {
-			return err
-		}
 		parent := s.room(ctx, room)
 		if parent.Kind == client.Thread {
 			return usagef("a thread cannot contain threads; /reply ID TEXT quotes a message")
@@ -58,7 +61,10 @@ func openThread(ctx context.Context, s *session, in arguments) error {
 		return s.send(ctx, client.ToThread(room, seq), messageID(s.out.placeName(parent), seq), client.Draft{Text: text})
 	}
 
-	thread, err := s.findThread(ctx, in.args[0])
+	thread, err := s.findThread(ctx, room, seq)
+	if err == nil && thread.ID == "" {
+		return usagef("%s has no thread; /thread %[1]s TEXT starts one", in.args[0])
+	}
 	if err == nil && s.interactive && thread.Notifications.Level == client.NotifyNone {
 		err = s.client.Follow(ctx, thread.ID) // only followers receive new messages
 	}
@@ -80,22 +86,21 @@ func listThreads(ctx context.Context, s *session, in arguments) error {
 		threads = s.client.Threads(ctx, r.ID)
 	}
 
-	shown := 0
-	for r, err := range threads {
-		if err != nil {
-			return err
-		}
-		name := s.nameThread(ctx, r).Name
+	rooms, err := s.collectRooms(ctx, threads)
+	if err != nil {
+		return err
+	}
+
+	for _, r := range rooms {
 		last := ""
 		if m := r.LastMessage; m != nil {
 			last = s.out.senderName(*m) + ": " + shorten(s.out.messageText(*m), 40)
 		}
-		s.out.print(map[string]any{"conversation": name, "id": r.ID, "unread": r.Unread},
-			"%-12s %s unread  %s", name, formatUnread(r.Unread), last)
-		shown++
+		s.out.print(map[string]any{"conversation": r.Name, "id": r.ID, "unread": r.Unread},
+			"%-12s %s unread  %s", r.Name, formatUnread(r.Unread), last)
 	}
 
-	if shown == 0 {
+	if len(rooms) == 0 {
 		s.out.hint("no threads; /thread ID TEXT starts one")
 	}
 	return nil

@@ -75,10 +75,10 @@ func TestCommands_HostUsers(t *testing.T) {
 		me.enter("messages Ada_Byron", "Mia May: three 👍")
 
 		other.enter("send id|me four", "sent")
-		me.enter("send Abe five", "two rooms have the name Abe; use their IDs id|")
+		me.enter("send Abe five", " for the direct room with Abe <id|x>")
 		me.enter("archive id|x", "")
-		me.enter("send Abe five", "two rooms have the name Abe; use their IDs id|")
-		me.enter("reply Abe:1 five", "two rooms have the name Abe; use their IDs id|")
+		me.enter("send Abe five", " for the direct room with Abe <id|x>")
+		me.enter("reply Abe:1 five", " for the direct room with Abe <id|x>")
 		me.enter("login bob", "the token determines the user")
 
 		for key, member := range map[string]string{"k": "id|aB", "K": "id|Ab"} {
@@ -120,26 +120,28 @@ func TestCommands_NamedLikeThread(t *testing.T) {
 
 		trap := must.Get(mallory.CreateRoom(ctx, "staff:1"))
 		must.Get(alice.client.JoinRoom(ctx, trap.Name))
-		must.Get(alice.client.CreateRoom(ctx, "staff"))
+		staff := must.Get(alice.client.CreateRoom(ctx, "staff"))
 		alice.enter("send #staff root", "sent #staff:1")
 		alice.enter("send #staff:1 hello", "sent #staff:1:1") // there is no thread yet
 
 		alice.enter("thread #staff:1 first", "sent #staff:1:1")
-		thread := must.Get(alice.findThread(ctx, "#staff:1"))
-		alice.enter("send #staff:1 secret", "use #"+thread.ID+" for the thread, or #"+trap.ID+" for the room")
+		thread := must.Get(alice.findThread(ctx, staff.ID, 1))
+		alice.enter("send #staff:1 secret", ", or #"+thread.ID+" for the thread")
 		alice.enter("send #"+thread.ID+" secret", "sent #"+thread.ID+":2")
 		alice.enter("messages #"+trap.ID, "hello")
 
 		must.Get(mallory.Send(ctx, client.ToUser("alice"), client.Draft{Text: "hello"}))
 		alice.enter("send bob root", "sent bob:1")
 		alice.enter("thread bob:1 first", "sent bob:1:1")
-		alice.enter("reply bob:1:1 secret", "a thread and a room have the name bob:1")
+		alice.enter("reply bob:1:1 secret", "bob:1 is ambiguous")
+		alice.enter("send bob:1 secret", " for the direct room with bob:1, or #r")
 
 		alice.enter("create staff:123456789012345678901", "you are in")
 		alice.enter("/send #staff:123456789012345678901 hello", "alice: hello") // no message has that number
 
-		must.Get(mallory.CreateRoom(ctx, "party@r99"))
-		alice.enter("/join party@r99", "you are in #party@r99@r")
+		party := must.Get(mallory.CreateRoom(ctx, "party@r99"))
+		alice.enter("/join party@r99", "there is no such room")
+		alice.enter("/join #party@r99@"+party.ID, "you are in #party@r99@r")
 	})
 }
 
