@@ -190,6 +190,15 @@ func TestRoom_KeyGetsNewRoom(t *testing.T) {
 	tab.run(`setOffline(false); dispatchEvent(new Event("online"))`)
 	tab.sees("chat-room >>> header", "Round 10")
 
+	// The same happens while the element already says that the room is missing.
+	remove()
+	tab.sees("chat-room >>> .vacant", "does not exist")
+	setOffline(t, tab, true)
+	ensure("Rematch", ann.name, ben.name)
+	must.Do(ann.Archive(t.Context(), table.ID))
+	tab.run(`setOffline(false); dispatchEvent(new Event("online"))`)
+	tab.sees("chat-room >>> header", "Rematch")
+
 	tab.run(`$("chat-room").remove()`)
 	replace("Round 11")
 	ben.send(table, "unread")

@@ -10,5 +10,5 @@
   temml: MIT
 */
 import "./client.js";
-import "./ui/chunk-FMUKT5QA.js";
-export * from "./ui/index-POILTQLS.js";
+import "./ui/chunk-KSNKV735.js";
+export * from "./ui/index-DCBASD4A.js";

@@ -84,6 +84,7 @@ export class ChatRoom extends ConversationElement {
   #place?: Place;
   #mirror?: Mirror;
   #checkpoint?: Checkpoint; // of the mirror, at the last update
+  #state?: Mirror["state"]; // likewise
 
   /** show sets room, and jumps to the message seq if that is set. */
   async show(room: string, seq?: bigint) {
@@ -109,6 +110,7 @@ export class ChatRoom extends ConversationElement {
     this.#checkpoint = mirror?.checkpoint;
     if (!this.showsRoom) this.#lookup = undefined; // the room may be deleted meanwhile
     if (mirror && this.showsRoom && this.roomKey && !this.room) this.#followKey(mirror, this.roomKey);
+    this.#state = mirror?.state;
   }
 
   protected updated() {
@@ -130,6 +132,10 @@ export class ChatRoom extends ConversationElement {
     // The mirror starts with the newest rooms, so it may lack the next room.
     const isGone = !room && this.#lookup?.isLoaded;
     if (!this.#lookup || isGone) void this.#lookUp(mirror, key);
+
+    // After an outage, the mirror may also lack a room that has come meanwhile.
+    const isBack = this.#state === "lost" && mirror.state === "live";
+    if (isBack && this.#lookup?.error) void this.#lookAgain(mirror, key);
 
     const id = this.#lookup?.id ?? this.#keyedRoom;
     if (id !== this.#keyedRoom) this.#place = undefined;
@@ -157,6 +163,16 @@ export class ChatRoom extends ConversationElement {
     retryRejection(result.error, failures, () => {
       if (lookup === this.#lookup && this.isConnected) void this.#lookUp(mirror, key, failures + 1);
     });
+  }
+
+  /** #lookAgain keeps the notice unless it finds a room, and fires no event. */
+  async #lookAgain(mirror: Mirror, key: string) {
+    const lookup = this.#lookup;
+    const { id } = await findRoom(mirror, key);
+    if (!id || lookup !== this.#lookup) return;
+
+    this.#lookup = { id };
+    this.requestUpdate();
   }
 
   /** #requestRoom lets the page create a room. It has no result if none tries. */
