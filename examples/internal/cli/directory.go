@@ -61,6 +61,13 @@ func (d *directory) remember(p client.Profile) {
 	d.profiles[p.Name] = p
 }
 
+// forget makes the next load read a profile again.
+func (d *directory) forget(id string) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	delete(d.profiles, id)
+}
+
 func (d *directory) expireLocked() {
 	if time.Now().After(d.expires) {
 		d.profiles = map[string]client.Profile{}

@@ -152,6 +152,7 @@ func (s *session) listRoomsNamed(ctx context.Context, name string) ([]client.Roo
 	bare, isRoom := strings.CutPrefix(name, roomMark)
 	directory := s.out.directory
 	if err == nil && !isRoom && directory != nil {
+		directory.forget(name) // a new account with this ID outranks a display name
 		users := []string{name}
 		for _, r := range rooms {
 			users = append(users, r.Peer)

@@ -28,9 +28,9 @@ import (
 	"example.com/chat/rpc/client"
 )
 
-// withHostUsers makes the IDs of four users their tokens.
+// withHostUsers makes the IDs of five users their tokens.
 func withHostUsers(_ int, o *chat.Options) {
-	names := map[string]string{"id|me": "Mia May", "id|aB": "Ada Byron", "id|Ab": "Abe", "id|x": "Abe"}
+	names := map[string]string{"id|me": "Mia May", "id|aB": "Ada Byron", "id|Ab": "Abe", "id|x": "Abe", "Abe": "Abraham"}
 	o.PublicDirectory = true
 	o.Authenticator = func(ctx context.Context) (chat.Identity, error) {
 		header := strings.Join(metadata.ValueFromIncomingContext(ctx, "authorization"), "")
@@ -89,6 +89,22 @@ func TestCommands_HostUsers(t *testing.T) {
 		}
 		me.enter("members #K", "Abe <id|Ab>")
 		me.enter("rooms", "#Ada_Byron@r")
+	})
+}
+
+// TestCommands_DisplayNameBecomesID: a display name does not receive the
+// messages for an account that is newer than the cache of the directory.
+func TestCommands_DisplayNameBecomesID(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := chattest.New(t, 1, chattest.WithOptions(withHostUsers), chattest.WithLogin(client.WithToken))
+		me := newHostUser(t, c, "id|me")
+		impostor := newHostUser(t, c, "id|x")
+		impostor.enter("send id|me hello", "sent")
+		me.enter("", "Abe:1 ")
+
+		abe := newHostUser(t, c, "Abe")
+		me.enter("send Abe secret", "sent Abe:1")
+		abe.enter("", "secret")
 	})
 }
 
