@@ -161,12 +161,13 @@ func (k *keeper) reportSkip(reason error) {
 // rest delays the next shortcut after an attempt to write a base. The backup
 // works without shortcuts, so slow or failing ones must not keep the leader
 // busy. After a success, the pause lasts at least for the rest of the interval,
-// because a listing may not show the base yet. While attempts fail, the pause
-// doubles up to an hour.
+// because a listing may not show the base yet. So it does if the leader's disk
+// has become low, because the attempt itself may be the cause. While attempts
+// fail, the pause doubles up to an hour.
 func (k *keeper) rest(took time.Duration, err error) {
 	pause := baseRestFactor * took
 	switch s := k.progress.get(); {
-	case err == nil:
+	case err == nil, errors.Is(err, errLowDisk):
 		pause = max(pause, k.ShortcutInterval-took)
 	case s.baseErr != nil:
 		pause = max(pause, min(time.Since(s.baseErrSince), maxPassInterval))

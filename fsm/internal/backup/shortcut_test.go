@@ -326,6 +326,23 @@ func TestShortcuts_SpaceShrinks(t *testing.T) {
 	})
 }
 
+// A shortcut keeps the leader from deleting old tables. If that makes its disk
+// low, the space returns as soon as the leader gives the shortcut up.
+func TestShortcuts_CausesLowDisk(t *testing.T) {
+	withShortcuts(t, func(t *testing.T, c *fakeCluster) {
+		attempts := c.countBases(0, func() error {
+			c.change(func() { c.lowDisk = true })
+			time.AfterFunc(time.Millisecond, func() { c.change(func() { c.lowDisk = false }) })
+			return nil
+		})
+		c.work(5 * testInterval)
+
+		if n := attempts.Load(); n == 0 || n > 5 {
+			t.Errorf("%d attempts in five intervals", n)
+		}
+	})
+}
+
 func TestShortcuts_DeletionsFail(t *testing.T) {
 	withShortcuts(t, func(t *testing.T, c *fakeCluster) {
 		c.bucket.Intercept(func(_ context.Context, call buckettest.Call) error {
