@@ -42,7 +42,14 @@ func newDirectory(ctx context.Context, c *client.Client) *directory {
 // profile returns the zero Profile if there is no such user, or if the profile
 // cannot be read.
 func (d *directory) profile(id string) client.Profile {
-	_ = d.load(id) // a text without the name is still useful
+	d.mu.Lock()
+	d.expireLocked()
+	_, isCached := d.profiles[id]
+	d.mu.Unlock()
+
+	if !isCached {
+		_ = d.load(id) // a text without the name is still useful
+	}
 	return d.known(id)
 }
 
@@ -61,13 +68,6 @@ func (d *directory) remember(p client.Profile) {
 	d.profiles[p.Name] = p
 }
 
-// forget makes the next load read a profile again.
-func (d *directory) forget(id string) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	delete(d.profiles, id)
-}
-
 func (d *directory) expireLocked() {
 	if time.Now().After(d.expires) {
 		d.profiles = map[string]client.Profile{}
@@ -75,23 +75,17 @@ func (d *directory) expireLocked() {
 	}
 }
 
-// load reads the display names that the directory lacks.
+// load reads display names, also those that the directory has already.
 func (d *directory) load(ids ...string) error {
-	d.mu.Lock()
-	d.expireLocked()
-	missing := slices.DeleteFunc(slices.Clone(ids), func(id string) bool {
-		_, ok := d.profiles[id]
-		return ok || id == ""
-	})
-	d.mu.Unlock()
-
-	for chunk := range slices.Chunk(missing, maxAccountsPerCall) {
+	ids = slices.DeleteFunc(ids, func(id string) bool { return id == "" })
+	for chunk := range slices.Chunk(ids, maxAccountsPerCall) {
 		accounts, err := d.read(chunk)
 		if err != nil {
 			return err
 		}
 
 		d.mu.Lock()
+		d.expireLocked()
 		for _, id := range chunk {
 			d.profiles[id] = client.Profile{}
 		}

@@ -152,12 +152,11 @@ func (s *session) listRoomsNamed(ctx context.Context, name string) ([]client.Roo
 	bare, isRoom := strings.CutPrefix(name, roomMark)
 	directory := s.out.directory
 	if err == nil && !isRoom && directory != nil {
-		directory.forget(name) // a new account with this ID outranks a display name
 		users := []string{name}
 		for _, r := range rooms {
 			users = append(users, r.Peer)
 		}
-		err = directory.load(users...)
+		err = directory.load(users...) // a cached name may belong to another user by now
 	}
 
 	// Case counts only in the keys and the user IDs of the application.
