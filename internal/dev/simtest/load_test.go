@@ -37,6 +37,7 @@ type load struct {
 
 	mu       sync.Mutex // guards what follows
 	sessions []*session
+	failures map[string]int // by node ID, as the leaders have seen them
 }
 
 // session is the access of the clients to one node, until the node ends.
@@ -48,7 +49,9 @@ type session struct {
 	opened chan struct{}
 }
 
-func newLoad(h *history, seed uint64) *load { return &load{history: h, seed: seed} }
+func newLoad(h *history, seed uint64) *load {
+	return &load{history: h, seed: seed, failures: map[string]int{}}
+}
 
 // open lets the clients use a node. It does not call the node during a pause.
 func (l *load) open(n *chattest.Node) {

@@ -47,7 +47,11 @@ func (s *simulation) wrongServers(leader cluster.Status) string {
 // steadyMembers returns the members that cannot be flapping. A server that flaps
 // stays on standby for minutes, unless it is needed as the third voter.
 func (s *simulation) steadyMembers() []*chattest.Node {
-	return slices.DeleteFunc(slices.Clone(s.members), func(n *chattest.Node) bool { return s.interruptions[n] >= 3 })
+	s.load.mu.Lock()
+	defer s.load.mu.Unlock()
+	return slices.DeleteFunc(slices.Clone(s.members), func(n *chattest.Node) bool {
+		return max(s.interruptions[n], s.load.failures[n.Options.NodeID]) >= 3
+	})
 }
 
 // neededVoters returns how many of the members must be voters.
@@ -95,6 +99,9 @@ func (l *load) watchServers() {
 			}
 			old := before[s]
 			stillLeads := old.Role == cluster.Leader && new.Role == cluster.Leader && old.Term == new.Term
+			if stillLeads {
+				l.countFailures(old, new)
+			}
 			if stillLeads && hasQuorum(old, running) && !hasQuorum(new, running) {
 				l.history.recordViolation("%s has removed the quorum: the servers were %s, and are %s",
 					s.name, describeServers(old), describeServers(new))
@@ -103,6 +110,19 @@ func (l *load) watchServers() {
 
 		before = now
 		time.Sleep(50 * time.Millisecond)
+	}
+}
+
+// countFailures counts the servers that have failed between two statuses of a
+// leader.
+func (l *load) countFailures(old, new cluster.Status) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, v := range new.Servers {
+		wasAlive := slices.ContainsFunc(old.Servers, func(o cluster.Server) bool { return o.ID == v.ID && o.Alive })
+		if wasAlive && !v.Alive {
+			l.failures[v.ID]++
+		}
 	}
 }
 
