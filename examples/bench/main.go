@@ -93,7 +93,7 @@ func parseArgs(args []string, helpOut io.Writer) (*comparison, error) {
 		c.phases = strings.Split(list, ",")
 		return nil
 	})
-	set.Float64Var(&c.rate, "rate", 0, "`messages` a second in busy (default: 2/3 of the highest rate, or else 100)")
+	set.Float64Var(&c.rate, "rate", 0, "`messages` a second in busy (default: a part of the highest rate, or else 100)")
 	set.IntVar(&c.minutes, "minutes", 30, "duration of the phase steady of the profile busy")
 	set.StringVar(&c.cpuProfiles, "cpuprofile", "", "`directory` for the CPU profiles of all processes")
 

@@ -43,6 +43,8 @@ type busy struct {
 	activity []float64 // of each room that is online, and all before it
 	minute   time.Duration
 
+	highestRate float64 // 0 without the phase rate
+
 	timings    harness.Timings
 	background sync.WaitGroup // users who arrive, and teams that leave
 

@@ -22,7 +22,6 @@ import (
 )
 
 // measureRate measures at the rate of mix, and then searches the highest rate.
-// Unless -rate is set, the later phases run at two thirds of the highest rate.
 func (b *busy) measureRate(ctx context.Context) error {
 	stop := b.startLoad(ctx, mixRate)
 	_ = harness.Sleep(ctx, b.Warm) // the next Sleep returns the same error
@@ -45,13 +44,12 @@ func (b *busy) measureRate(ctx context.Context) error {
 		b.PrintLine("n = %d, %.0f a second: p99 %v, %d failures", b.N, rate, slowestP99(timed), timed.Failures)
 		return timed, err
 	}
-	highest, err := measureHighestRate(ctx, b.Cluster, minBusyRate, maxBusyRate, measure)
-	b.Rate = cmp.Or(b.Rate, highest*2/3)
+	b.highestRate, err = measureHighestRate(ctx, b.Cluster, minBusyRate, maxBusyRate, measure)
 	return err
 }
 
-// steadyRate returns the rate of the phases after the first.
-func (b *busy) steadyRate() float64 { return cmp.Or(b.Rate, mixRate) }
+// steadyRate returns the rate of the phases steady and faults.
+func (b *busy) steadyRate() float64 { return cmp.Or(b.Rate, b.highestRate*2/3, mixRate) }
 
 // observe returns the calls that end within a time, while a load runs.
 func (b *busy) observe(ctx context.Context, d time.Duration) (harness.Timed, error) {
@@ -268,20 +266,26 @@ func (b *busy) measureFaults(ctx context.Context) error {
 	return nil
 }
 
-// measureOverload triples the steady rate for half a minute, which gives twice
-// the highest rate.
+// measureOverload runs at half of the highest rate, and triples that for half a
+// minute. At the highest rate, the backlog would take another half minute.
 func (b *busy) measureOverload(ctx context.Context) error {
+	rate := cmp.Or(b.Rate, b.highestRate/2, mixRate)
+	b.AddFigure("overload, normal rate", rate)
 	b.takeFailedSends("before the overload")
-	defer b.startLoad(ctx, b.steadyRate())()
+	defer b.startLoad(ctx, rate)()
 	_ = harness.Sleep(ctx, b.Warm) // the next Sleep returns the same error
 
-	for _, part := range []struct {
+	var elections uint64
+	var memory float64
+	var seconds []harness.Timed // from the start of the overload
+	var overloadSeconds int
+	for i, part := range []struct {
 		name      string
 		duration  time.Duration
 		extraRate float64
 	}{
 		{"before the overload", b.minute / 4, 0},
-		{"during the overload", b.minute / 2, 2 * b.steadyRate()},
+		{"during the overload", b.minute / 2, 2 * rate},
 		{"in the minute after the overload", b.minute, 0},
 		{"after that minute", b.minute / 4, 0},
 	} {
@@ -299,9 +303,41 @@ func (b *busy) measureOverload(ctx context.Context) error {
 			return err
 		}
 		b.addTimed(part.name, timed)
+
+		elections += timed.Elections
+		memory = max(memory, timed.LargestMiB)
+		if i > 0 {
+			seconds = append(seconds, timed.SplitSeconds(part.duration)...)
+		}
+		if part.extraRate > 0 {
+			overloadSeconds = len(seconds)
+		}
 	}
+
+	backlog, sends := findBacklog(seconds)
+	b.AddFigure("overload, time until the p99 stays below a second, s", float64(max(backlog-overloadSeconds, 0)))
+	b.AddFigure("overload, sends per second while there is a backlog", float64(sends)/float64(max(backlog, 1)))
 	b.AddFigure("overload, failed sends", float64(b.takeFailedSends("overload")))
+	b.AddFigure("overload, elections", float64(elections))
+	b.AddFigure("overload, most memory of a node, MiB", memory)
+	if backlog > 0 && backlog == len(seconds) {
+		b.PrintLine("overload: the cluster has not recovered by the end of the phase")
+	}
 	return nil
+}
+
+// findBacklog returns the number of seconds up to the last slow one, and the
+// sends that have ended in that time. A second is slow if its p99 is a second or
+// more, or if no send has ended in it.
+func findBacklog(seconds []harness.Timed) (length, sends int) {
+	total := 0
+	for i, s := range seconds {
+		total += len(s.Durations["send"])
+		if slowestP99(s) >= time.Second || len(s.Durations["send"]) == 0 {
+			length, sends = i+1, total
+		}
+	}
+	return length, sends
 }
 
 // measureIdle measures the nodes without pages, and then with pages that only

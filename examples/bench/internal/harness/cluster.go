@@ -133,11 +133,16 @@ func (c *Cluster) launchMissingNodes() error {
 	if err != nil {
 		return err
 	}
+	program := []string{self}
+	if c.System.IsNice {
+		program = []string{"nice", self}
+	}
+
 	for i, p := range c.processes {
 		if p != nil {
 			continue
 		}
-		if p, err = startProcess(self, nodeRole, c.NodeConfig(i)); err != nil {
+		if p, err = startProcess(program, nodeRole, c.NodeConfig(i)); err != nil {
 			return err
 		}
 		c.processes[i] = p

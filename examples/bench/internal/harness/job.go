@@ -23,6 +23,7 @@ import (
 	"os/exec"
 	"os/signal"
 	"path/filepath"
+	"slices"
 	"sync"
 	"time"
 )
@@ -106,7 +107,7 @@ const (
 // onReport. If ctx ends, Run tells the driver to stop, and still waits for it.
 func (j Job) Run(ctx context.Context, driver string, onReport func(Report)) error {
 	j.Secret = rand.Text() + rand.Text()
-	p, err := startProcess(driver, jobRole, j)
+	p, err := startProcess([]string{driver}, jobRole, j)
 	if err != nil {
 		return err
 	}
@@ -261,13 +262,14 @@ type process struct {
 	out *json.Decoder
 }
 
-func startProcess(driver, role string, argument any) (*process, error) {
+func startProcess(program []string, role string, argument any) (*process, error) {
 	text, err := json.Marshal(argument)
 	if err != nil {
 		return nil, err
 	}
 
-	p := &process{cmd: exec.Command(driver, role, string(text))}
+	args := slices.Concat(program[1:], []string{role, string(text)})
+	p := &process{cmd: exec.Command(program[0], args...)}
 	p.cmd.Stderr = os.Stderr
 	if p.in, err = p.cmd.StdinPipe(); err != nil {
 		return nil, err

@@ -74,6 +74,10 @@ type System struct {
 
 	// Sink gives the nodes of chat a sink that looks for users to notify.
 	Sink bool
+
+	// IsNice gives the nodes a lower priority than the clients. In an overload, the
+	// requests then wait in the nodes, and not in the clients.
+	IsNice bool
 }
 
 var (
@@ -370,11 +374,15 @@ var Profiles = []Profile{
 			rate: a minute at 100 a second, then the highest rate in steps of -for.
 			steady: -minutes at -rate, with a base backup.
 			faults: at -rate, the leader is killed, and then replaced.
-			overload: three times -rate for half a minute.
+			overload: -rate, or else half of the highest rate, and three times
+			that for half a minute.
 			idle: 15,000 pages do nothing.
 			restore: a node is restored from the backup.`,
 		Systems: []System{
-			{Title: "chat", Driver: "chat", Protocol: WebSocket, Nodes: 3, Authorizer: true, Backup: true, Sink: true},
+			{
+				Title: "chat", Driver: "chat", Protocol: WebSocket, Nodes: 3,
+				Authorizer: true, Backup: true, Sink: true, IsNice: true,
+			},
 		},
 		Phases:      []string{"rate", "steady", "faults", "overload", "idle", "restore"},
 		N:           []int{3000, 1_000_000},
