@@ -165,7 +165,8 @@ type EventServiceClient interface {
 	// does not exist yet.
 	//
 	// The signal is not stored, and success does not mean that anybody has
-	// received it. A retry may deliver it twice. The call needs no leader.
+	// received it. An overloaded node drops a signal that has waited for more than
+	// 250 ms. A retry may deliver it twice. The call needs no leader.
 	//
 	// Callers: members who may send messages to the room.
 	//
@@ -371,7 +372,8 @@ type EventServiceServer interface {
 	// does not exist yet.
 	//
 	// The signal is not stored, and success does not mean that anybody has
-	// received it. A retry may deliver it twice. The call needs no leader.
+	// received it. An overloaded node drops a signal that has waited for more than
+	// 250 ms. A retry may deliver it twice. The call needs no leader.
 	//
 	// Callers: members who may send messages to the room.
 	//

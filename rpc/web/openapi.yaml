@@ -3014,7 +3014,8 @@ paths:
         does not exist yet.
       description: |-
         The signal is not stored, and success does not mean that anybody has
-        received it. A retry may deliver it twice. The call needs no leader.
+        received it. An overloaded node drops a signal that has waited for more than
+        250 ms. A retry may deliver it twice. The call needs no leader.
 
         Callers: members who may send messages to the room.
 

@@ -18,6 +18,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/base/connlimit"
 	"example.com/chat/internal/base/grpcerr"
 	"example.com/chat/rpc/chatpb"
 )
@@ -380,9 +381,16 @@ func (c *socket) writeAnswer(call *socketCall, data []byte) {
 
 // closeIfIdle closes the socket if no user needs it. Running calls do not keep
 // it open, because an unauthenticated client could always have one running.
+//
+// The time for which an overloaded node keeps a request waiting does not count.
 func (c *socket) closeIfIdle() {
+	delay, isWaiting := connlimit.ReadDelay(c.conn.conn.LocalAddr())
+
 	c.mu.Lock()
-	left := time.Until(c.idleTime)
+	left := time.Until(c.idleTime) + delay
+	if isWaiting {
+		left = max(left, time.Second)
+	}
 	if c.subscription != nil && c.subscription.isAuthenticated {
 		left = idleTimeout
 	}

@@ -125,10 +125,15 @@ func (c *socket) newCall(r *chatpb.SocketRequest, method *socketMethod, size int
 		ctx, call.cancel = context.WithCancel(ctx)
 	}
 
-	// A small subscription is never slow, because its request has arrived.
 	call.ctx = ctx
 	if method.unary != nil || size > guard.SmallMessageBytes {
 		call.ctx = c.mux.slowCalls.Track(ctx, call.answered, c.conn.from, call.cancel)
+	}
+
+	// A small request has arrived, so it is never slow, however long it waits for
+	// a CPU. The limit for unread responses still needs the context of Track.
+	if size <= guard.SmallMessageBytes {
+		guard.UntrackCall(call.ctx)
 	}
 	return call
 }

@@ -48,6 +48,15 @@ func NewListener(l net.Listener, conns *limit.Shares[netip.Prefix]) net.Listener
 	return listener{l, conns, reads, newHandshakeQueue(runtime.GOMAXPROCS(0), reads)}
 }
 
+// NewTestListener is [NewListener] for tests in fake time, in which the CPUs are
+// never overloaded. Each turn of a read calls turn, which may sleep.
+func NewTestListener(l net.Listener, turn func()) net.Listener {
+	reads := newReadQueue()
+	reads.yield = turn
+	reads.probing = true // a probe that never returns means overload
+	return listener{l, limit.NewShares[netip.Prefix](math.MaxInt), reads, newHandshakeQueue(1, reads)}
+}
+
 type listener struct {
 	net.Listener
 	conns      *limit.Shares[netip.Prefix]
@@ -100,6 +109,28 @@ func (l listener) Accept() (net.Conn, error) {
 // that RemoteAddr has returned, so that pointer is the key.
 var countedConns sync.Map // from *net.TCPAddr to *countedConn
 
+// connsByLocalAddr is countedConns by the pointer that LocalAddr has returned.
+// That pointer also reaches the handlers of net/http.
+var connsByLocalAddr sync.Map
+
+// ReadDelay returns how long the newest data of a connection has waited for its
+// turn, and whether it is still waiting. The delay is 0 unless the CPUs are
+// overloaded. local must be the very value that LocalAddr of the connection has
+// returned, as in the peer of a call. ReadDelay returns 0 for other values.
+func ReadDelay(local net.Addr) (delay time.Duration, isWaiting bool) {
+	key, _ := local.(*net.TCPAddr)
+	value, ok := connsByLocalAddr.Load(key)
+	if !ok {
+		return 0, false
+	}
+
+	c := value.(*countedConn)
+	if since := c.waitingSince.Load(); since != nil {
+		return time.Since(*since), true
+	}
+	return time.Duration(c.readDelay.Load()), false
+}
+
 // ExemptConn lifts the limits of [NewListener] for a connection, because its
 // peer has proved that it is a node. from must be the very value that
 // RemoteAddr of the connection has returned. ExemptConn does nothing for other
@@ -138,9 +169,15 @@ type countedConn struct {
 	network      netip.Prefix
 	turns        *readQueue
 	received     atomic.Int64 // bytes
-	lastWrite    atomic.Int64 // Unix nanoseconds
 	stopCounting func()
 	uncounted    chan struct{} // closed by stopCounting
+
+	waitingSince atomic.Pointer[time.Time] // nil unless a read waits for its turn
+	readDelay    atomic.Int64              // the last such wait, in nanoseconds
+	turnLeft     int                       // bytes; only for the goroutine that reads
+
+	lastWrite   atomic.Int64 // Unix nanoseconds
+	burstWrites atomic.Int64 // of the current burst
 
 	// handshake is nil after the client's reply to the first write, and as soon
 	// as the first bytes show that the connection has no TLS.
@@ -150,13 +187,18 @@ type countedConn struct {
 func newCountedConn(conn net.Conn, network netip.Prefix, turns *readQueue, removeShare func()) *countedConn {
 	c := &countedConn{Conn: conn, network: network, turns: turns, uncounted: make(chan struct{})}
 	key, isTCP := conn.RemoteAddr().(*net.TCPAddr)
+	local, hasLocal := conn.LocalAddr().(*net.TCPAddr)
 	c.stopCounting = sync.OnceFunc(func() {
 		countedConns.Delete(key)
+		connsByLocalAddr.Delete(local)
 		removeShare()
 		close(c.uncounted)
 	})
 	if isTCP {
 		countedConns.Store(key, c)
+	}
+	if hasLocal {
+		connsByLocalAddr.Store(local, c)
 	}
 	return c
 }
@@ -167,6 +209,7 @@ func (c *countedConn) Read(p []byte) (int, error) {
 		h.endTurn()
 	}
 
+	start := time.Now()
 	n, err := c.Conn.Read(p)
 	if n == 0 {
 		// Thousands of clients can leave at the same time, and each end causes
@@ -180,7 +223,7 @@ func (c *countedConn) Read(p []byte) (int, error) {
 	c.received.Add(int64(n))
 	c.waitForMemory()
 	if h == nil {
-		c.waitTurn()
+		c.passRead(n, time.Since(start))
 		return n, err
 	}
 
@@ -195,11 +238,41 @@ func (c *countedConn) Read(p []byte) (int, error) {
 		return n, err
 	}
 
-	start := time.Now()
+	start = time.Now()
 	c.waitTurn()
 	h.postponeDeadlines(start)
 	c.endHandshake()
 	return n, err
+}
+
+// turnBytes is the most data that a connection reads in one turn, beside the
+// read that has waited for that turn. It is about freeWrites small requests.
+const turnBytes = 4 << 10
+
+// passRead returns when n bytes may be passed on, which a read has returned
+// after blocking for some time.
+//
+// More requests arrive while a read waits for its turn, and TLS may read only
+// some hundred bytes at a time. If each read had to wait, an active user would
+// fall further behind in each turn. So a turn includes the data that is ready.
+func (c *countedConn) passRead(n int, blocked time.Duration) {
+	if n <= c.turnLeft && blocked < maxBurstGap {
+		c.turnLeft -= n
+		return
+	}
+
+	c.turnLeft = 0
+	if wait.IsClosed(c.uncounted) || !c.turns.isOverloaded() {
+		c.readDelay.Store(0)
+		return
+	}
+
+	start := time.Now()
+	c.waitingSince.Store(&start)
+	c.waitTurn()
+	c.readDelay.Store(int64(time.Since(start)))
+	c.waitingSince.Store(nil)
+	c.turnLeft = turnBytes
 }
 
 func (c *countedConn) endHandshake() {
@@ -229,16 +302,21 @@ func (c *countedConn) SetWriteDeadline(t time.Time) error {
 	return c.Conn.SetWriteDeadline(t)
 }
 
-// Writes in quick succession are served round-robin, too, because one read can
-// contain hundreds of HTTP requests. Single writes are not: the events of a
-// crowded room would fill the queue, and delay the requests of all users.
+// A long burst of writes is served round-robin, too, because one read can contain
+// hundreds of HTTP requests. Other writes never wait: their work is done, and
+// they would keep the responses and events of a connection back for a whole pass
+// of the queue.
 const (
-	// writesPerTurn is the average number of writes in a burst after which a
-	// connection waits for its next turn.
-	writesPerTurn = 8
+	// freeWrites is the number of writes with which a burst begins. It exceeds the
+	// responses that an active user gets for the requests of one turn.
+	freeWrites = 32
 
-	// maxBurstGap is the longest time between two writes of a burst. It is the
-	// time for which Go lets a goroutine run.
+	// writesPerTurn is the number of further writes after which a connection waits
+	// for its next turn.
+	writesPerTurn = 6
+
+	// maxBurstGap is the longest time between two writes of a burst, or two reads
+	// of a turn. It is the time for which Go lets a goroutine run.
 	maxBurstGap = 10 * time.Millisecond
 )
 
@@ -252,8 +330,12 @@ func (c *countedConn) Write(p []byte) (int, error) {
 
 	now := time.Now().UnixNano()
 	gap := time.Duration(now - c.lastWrite.Swap(now))
-	if gap < maxBurstGap && rand.N(writesPerTurn) == 0 {
+	if gap >= maxBurstGap {
+		c.burstWrites.Store(0)
+	}
+	if n := c.burstWrites.Add(1) - freeWrites; n > 0 && n%writesPerTurn == 0 {
 		c.waitTurn()
+		c.lastWrite.Store(time.Now().UnixNano()) // the wait does not end the burst
 	}
 	return c.Conn.Write(p)
 }

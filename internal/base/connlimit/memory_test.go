@@ -14,12 +14,13 @@ import (
 // closed.
 type fakeConn struct {
 	net.Conn
-	from   net.TCPAddr
-	memory float64
-	closed bool
+	from, local net.TCPAddr
+	memory      float64
+	closed      bool
 }
 
 func (c *fakeConn) RemoteAddr() net.Addr        { return &c.from }
+func (c *fakeConn) LocalAddr() net.Addr         { return &c.local }
 func (c *fakeConn) Read(p []byte) (int, error)  { return len(p), nil }
 func (c *fakeConn) Write(p []byte) (int, error) { return len(p), nil }
 func (c *fakeConn) Close() error {

@@ -67,21 +67,66 @@ func newOverloadedQueue() *readQueue {
 	}
 }
 
-// TestReadQueue_Writes: a burst of writes waits for turns, and the frames of a
-// subscription do not.
+// countTurns returns an overloaded queue, and the number of its turns so far.
+func countTurns() (*readQueue, *int) {
+	turns := 0
+	q := newOverloadedQueue()
+	q.yield = func() {
+		turns++
+		time.Sleep(time.Second)
+	}
+	return q, &turns
+}
+
+// TestReadQueue_Writes: only a long burst of writes waits for turns. Events and
+// the responses to a few requests do not.
 func TestReadQueue_Writes(t *testing.T) {
-	const writes = 500
-	for gap, mustWait := range map[time.Duration]bool{0: true, maxBurstGap: false} {
+	for name, tt := range map[string]struct{ bursts, writes, want int }{
+		"events":             {500, 1, 0},
+		"responses":          {500, freeWrites, 0},
+		"pipelined requests": {1, freeWrites + 10*writesPerTurn, 10},
+	} {
 		synctest.Test(t, func(t *testing.T) {
-			c := newCountedConn(&fakeConn{}, netip.Prefix{}, newOverloadedQueue(), func() {})
+			q, turns := countTurns()
+			c := newCountedConn(&fakeConn{}, netip.Prefix{}, q, func() {})
 			defer c.stopCounting()
 
-			start := time.Now()
-			for range writes {
-				time.Sleep(gap)
-				_, _ = c.Write([]byte{1}) // cannot fail
+			for range tt.bursts {
+				time.Sleep(maxBurstGap)
+				for range tt.writes {
+					_, _ = c.Write([]byte{1}) // cannot fail
+				}
 			}
-			assert.Equal(t, mustWait, time.Since(start) > writes*gap, "with gaps of %v", gap)
+			assert.Equal(t, tt.want, *turns, name)
+		})
+	}
+}
+
+// pausingConn blocks before each read.
+type pausingConn struct {
+	fakeConn
+	pause time.Duration
+}
+
+func (c *pausingConn) Read(p []byte) (int, error) {
+	time.Sleep(c.pause)
+	return c.fakeConn.Read(p)
+}
+
+// TestReadQueue_Backlog: a turn includes the data that is ready, up to a limit,
+// however small the reads are. Later data needs a turn of its own.
+func TestReadQueue_Backlog(t *testing.T) {
+	const readSize, readsPerTurn = 512, 1 + turnBytes/512
+	for pause, want := range map[time.Duration]int{0: 3, maxBurstGap: 3 * readsPerTurn} {
+		synctest.Test(t, func(t *testing.T) {
+			q, turns := countTurns()
+			c := newCountedConn(&pausingConn{pause: pause}, netip.Prefix{}, q, func() {})
+			defer c.stopCounting()
+
+			for range 3 * readsPerTurn {
+				_, _ = c.Read(make([]byte, readSize)) // cannot fail
+			}
+			assert.Equal(t, want, *turns, "with pauses of %v", pause)
 		})
 	}
 }

@@ -29,6 +29,9 @@ func (s eventService) SendSignal(ctx context.Context, r *chatpb.SendSignalReques
 	if err := cmp.Or(checkSignal(r), rateErr); err != nil {
 		return nil, err
 	}
+	if queueDelay(ctx) > maxSignalDelay {
+		return &chatpb.SendSignalResponse{}, nil // an error would cause a retry
+	}
 
 	signal := nodeinfo.Signal{Account: callerFromContext(ctx).Account, Name: r.Name, Data: r.Data}
 	err := s.withView(func(v *state.View) (err error) {

@@ -393,10 +393,12 @@ func (s *Service) wrapUnary(service string, desc grpc.MethodDesc, w wrappingRegi
 	handler := func(
 		srv any, ctx context.Context, decode func(any) error, appInterceptor grpc.UnaryServerInterceptor,
 	) (any, error) {
-		if w.admit != nil {
-			if err := w.admit(ctx); err != nil {
-				return nil, s.toStatus(fmt.Sprintf("/%s/%s", service, desc.MethodName), err)
-			}
+		err := checkDeadline(ctx)
+		if err == nil && w.admit != nil {
+			err = w.admit(ctx)
+		}
+		if err != nil {
+			return nil, s.toStatus(fmt.Sprintf("/%s/%s", service, desc.MethodName), err)
 		}
 
 		chain := intercept

@@ -1,0 +1,91 @@
+package web_test
+
+import (
+	"net"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/alecthomas/assert/v2"
+
+	"example.com/chat/internal/base/connlimit"
+	"example.com/chat/rpc/chatpb"
+)
+
+// tcpListener gives each simulated connection a local TCP address, by which
+// package connlimit finds it.
+type tcpListener struct{ net.Listener }
+
+type tcpConn struct {
+	net.Conn
+	local net.TCPAddr
+}
+
+func (c *tcpConn) LocalAddr() net.Addr { return &c.local }
+
+func (l tcpListener) Accept() (net.Conn, error) {
+	conn, err := l.Listener.Accept()
+	if err != nil {
+		return nil, err
+	}
+	return &tcpConn{Conn: conn}, nil
+}
+
+// openQueuedSocket opens a socket whose reads wait in the queue of an overloaded
+// node. setDelay sets the wait of the next request.
+func (h *testHost) openQueuedSocket() (s testSocket, setDelay func(time.Duration)) {
+	const addr = "overloaded.sim:80"
+	var delay atomic.Int64
+	l := connlimit.NewTestListener(tcpListener{h.network.Listen(addr)}, func() { time.Sleep(time.Duration(delay.Swap(0))) })
+
+	n := h.nodes[0]
+	go func() { _ = n.httpServer.Serve(l) }() // ends with the server
+	defer func(usual string) { n.addr = usual }(n.addr)
+	n.addr = addr
+
+	return h.openSocket(), func(d time.Duration) {
+		time.Sleep(time.Second) // so that the request needs a turn of its own
+		delay.Store(int64(d))
+	}
+}
+
+// An overloaded node drops old signals, and calls whose time has run out in its
+// queue. It runs all other calls, and keeps their socket open.
+func TestSocket_Overload(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h, _ := blockingHost(t, testOptions{})
+		bob := h.openSocket()
+		bob.subscribe(withToken("bob"))
+		alice, setDelay := h.openQueuedSocket()
+
+		send := func(text string, fields *chatpb.SocketRequest) string {
+			return alice.answer(alice.start("MessageService/Send", &chatpb.SendRequest{Target: toUser("bob"), Text: text}, fields))
+		}
+		signal := func(name string) string {
+			request := &chatpb.SendSignalRequest{Target: toUser("bob"), Name: name}
+			return alice.answer(alice.start("EventService/SendSignal", request, &chatpb.SocketRequest{}))
+		}
+
+		setDelay(15 * time.Second) // a new socket has ten seconds for its first call
+		assert.Equal(t, "OK", send("first", withToken("alice")))
+		assert.Equal(t, "first", bob.nextText())
+
+		setDelay(5 * time.Second)
+		assert.Equal(t, "OVERLOADED", send("expired", &chatpb.SocketRequest{TimeoutMs: 4000}))
+		setDelay(5 * time.Second)
+		assert.Equal(t, "OK", send("in time", &chatpb.SocketRequest{TimeoutMs: 6000}))
+		assert.Equal(t, "in time", bob.nextText())
+
+		setDelay(time.Second)
+		assert.Equal(t, "OK", signal("stale"))
+		setDelay(100 * time.Millisecond)
+		assert.Equal(t, "OK", signal("fresh"))
+		for name := ""; name != "fresh"; {
+			for _, s := range bob.receive().GetFrame().GetSignals() {
+				name = s.GetUserSignal().GetName()
+				assert.NotEqual(t, "stale", name)
+			}
+		}
+	})
+}
