@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/alecthomas/assert/v2"
+	"github.com/gobwas/ws"
 
 	"example.com/chat/internal/base/connlimit"
 	"example.com/chat/rpc/chatpb"
@@ -87,5 +88,21 @@ func TestSocket_Overload(t *testing.T) {
 				assert.NotEqual(t, "stale", name)
 			}
 		}
+	})
+}
+
+// A socket without a user cannot stay open by keeping a request in the queue.
+func TestSocket_OverloadWithoutUser(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const delay = 5 * time.Minute
+		h, _ := blockingHost(t, testOptions{})
+		s, setDelay := h.openQueuedSocket()
+		setDelay(delay)
+		s.start("AccountService/GetOwnAccount", &chatpb.GetOwnAccountRequest{}, &chatpb.SocketRequest{})
+
+		start := time.Now()
+		assert.Equal(t, ws.StatusNormalClosure, s.closeCode())
+		assert.True(t, time.Since(start) < 2*time.Minute, "closed after %v", time.Since(start))
+		time.Sleep(delay) // for the read
 	})
 }

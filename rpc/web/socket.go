@@ -38,6 +38,10 @@ const (
 	// authenticationTimeout is the time that a new socket has for its first
 	// authenticated call. After that call, idleTimeout applies.
 	authenticationTimeout = 10 * time.Second
+
+	// maxIdleDelay limits how long the queue of an overloaded node postpones these
+	// timeouts, because an attacker can always have a request in that queue.
+	maxIdleDelay = time.Minute
 )
 
 // These are the errors with which a socket itself rejects a call.
@@ -382,15 +386,16 @@ func (c *socket) writeAnswer(call *socketCall, data []byte) {
 // closeIfIdle closes the socket if no user needs it. Running calls do not keep
 // it open, because an unauthenticated client could always have one running.
 //
-// The time for which an overloaded node keeps a request waiting does not count.
+// The time for which an overloaded node keeps a request waiting does not count,
+// up to maxIdleDelay.
 func (c *socket) closeIfIdle() {
 	delay, isWaiting := connlimit.ReadDelay(c.conn.conn.LocalAddr())
 
 	c.mu.Lock()
-	left := time.Until(c.idleTime) + delay
 	if isWaiting {
-		left = max(left, time.Second)
+		delay = max(delay, time.Since(c.idleTime)+time.Second) // check again then
 	}
+	left := time.Until(c.idleTime) + min(delay, maxIdleDelay)
 	if c.subscription != nil && c.subscription.isAuthenticated {
 		left = idleTimeout
 	}

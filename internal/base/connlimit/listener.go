@@ -114,9 +114,10 @@ var countedConns sync.Map // from *net.TCPAddr to *countedConn
 var connsByLocalAddr sync.Map
 
 // ReadDelay returns how long the newest data of a connection has waited for its
-// turn, and whether it is still waiting. The delay is 0 unless the CPUs are
-// overloaded. local must be the very value that LocalAddr of the connection has
-// returned, as in the peer of a call. ReadDelay returns 0 for other values.
+// turn, and whether it is still waiting. The delay is 0 if the CPUs were not
+// overloaded at that read. local must be the very value that LocalAddr of the
+// connection has returned, as in the peer of a call. ReadDelay returns 0 for
+// other values.
 func ReadDelay(local net.Addr) (delay time.Duration, isWaiting bool) {
 	key, _ := local.(*net.TCPAddr)
 	value, ok := connsByLocalAddr.Load(key)

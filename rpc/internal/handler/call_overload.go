@@ -19,7 +19,7 @@ import (
 // Signals are as expensive to deliver as messages, but soon outdated.
 const maxSignalDelay = 250 * time.Millisecond
 
-// queueDelay returns how long the request of a call has waited in that queue.
+// queueDelay returns how long the connection of a call has waited in that queue.
 func queueDelay(ctx context.Context) time.Duration {
 	p, ok := peer.FromContext(ctx)
 	if !ok {
@@ -41,7 +41,7 @@ func checkDeadline(ctx context.Context) error {
 	case left <= 0:
 		return context.DeadlineExceeded
 	case left <= delay:
-		return fmt.Errorf("%w: the call has waited %v for a CPU, which exceeds its timeout; retry it later",
+		return fmt.Errorf("%w: the connection has waited %v for a CPU, which exceeds the call's timeout; retry later",
 			chaterr.ErrOverloaded, delay.Round(time.Millisecond))
 	}
 	return nil
