@@ -90,7 +90,9 @@ func (l *load) watchServers() {
 		now := l.statuses()
 		running := map[string]bool{} // by node ID; also if the node has ended since the last check
 		for _, status := range slices.Concat(slices.Collect(maps.Values(before)), slices.Collect(maps.Values(now))) {
-			running[status.NodeID] = true
+			if status.ClusterID != "" { // an empty node is not the server with its ID
+				running[status.NodeID] = true
+			}
 		}
 
 		for s, new := range now {
