@@ -89,9 +89,10 @@ func TestInstall_Tidy(t *testing.T) {
 }
 
 // TestModule_Size expects that the module stays a small download, because each
-// host gets all its files, also those of tests.
+// host gets all its files, also those of tests. Each feature level adds about
+// 0.6 MB of golden files.
 func TestModule_Size(t *testing.T) {
-	const maxFile, maxTotal = 512 << 10, 16 << 20
+	const maxFile, maxTotal = 512 << 10, 17 << 20
 	var total int64
 	for _, name := range listModule(t) {
 		info, err := os.Stat(filepath.Join(root, name))
