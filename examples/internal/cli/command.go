@@ -77,7 +77,7 @@ func init() {
 
 		{"Conversations", "join", "ROOM",
 			"join a public room, or accept an invitation, and open the room", changes, joinRoom},
-		{"Conversations", "query", "NAME", "open the direct room with a user, even if the name looks like an ID", changes, openDirect},
+		{"Conversations", "query", "NAME", "open the direct room with a user; NAME is never an ID", changes, openDirect},
 		{"Conversations", "leave", "[#ROOM]",
 			"close the open conversation; with #ROOM, end your membership or decline an invitation",
 			changes, leaveRoom},

@@ -88,6 +88,7 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
+	"errors"
 	"fmt"
 	"os"
 	"time"
@@ -104,6 +105,7 @@ import (
 	"example.com/chat/rpc/admin"
 	"example.com/chat/rpc/admin/importer"
 	"example.com/chat/rpc/adminpb"
+	"example.com/chat/rpc/client"
 )
 
 var (
@@ -129,6 +131,7 @@ var (
 
 	authorities     *x509.CertPool
 	loadCertificate func() (*tls.Certificate, error)
+	isMuted         func(user string) bool
 )
 
 func main() {
