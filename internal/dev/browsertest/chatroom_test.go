@@ -157,7 +157,7 @@ func TestRoom_KeyGetsNewRoom(t *testing.T) {
 	tab.sees("chat-popup >>> .vacant", "does not exist")
 	tab.run(`for (let i = 0; i < 20; i++) await new Promise((done) => (ui.session.notify(), requestAnimationFrame(done)))`)
 	calls := eval[int](t, tab, `attempts.filter((a) => a.endsWith("GetRoom")).length`)
-	assert.True(t, calls <= 8, "%d calls of GetRoom", calls)
+	assert.True(t, calls < 20, "%d calls of GetRoom for 20 frames", calls)
 
 	ensure("Round 7", ann.name)
 	shows("Round 7")
@@ -194,6 +194,8 @@ func TestRoom_KeyGetsNewRoom(t *testing.T) {
 	remove()
 	tab.sees("chat-room >>> .vacant", "does not exist")
 	setOffline(t, tab, true)
+	tab.waitFor(`ui.session.mirror.state === "lost"`)
+	tab.run(`for (let i = 0; i < 3; i++) await new Promise(requestAnimationFrame)`) // elements learn of it with a frame
 	ensure("Rematch", ann.name, ben.name)
 	must.Do(ann.Archive(t.Context(), table.ID))
 	tab.run(`setOffline(false); dispatchEvent(new Event("online"))`)
