@@ -249,8 +249,13 @@ func (u testUser) sendDraft(to client.Target, d client.Draft) uint64 {
 	u.site.t.Helper()
 	receipt, err := u.Send(u.site.t.Context(), to, d)
 	assert.NoError(u.site.t, err)
+	awaitNextTimestamp()
 	return receipt.Seq
 }
+
+// awaitNextTimestamp makes the next room or message newer than the last one.
+// Lists are sorted by time, and a fast disk commits twice in a millisecond.
+func awaitNextTimestamp() { time.Sleep(time.Millisecond) }
 
 // sendMany sends "message 1" to "message n" in this order. Unlike those of
 // [testRoom.fill], they are unread, but each takes some milliseconds.
@@ -276,6 +281,7 @@ func (s testSite) newRoom(owner testUser, members ...testUser) testRoom {
 		_, err := u.JoinRoom(s.t.Context(), room.Name)
 		assert.NoError(s.t, err)
 	}
+	awaitNextTimestamp()
 	return testRoom{room, s}
 }
 
@@ -288,6 +294,7 @@ func (s testSite) newKeyRoom(title string, members ...testUser) testRoom {
 	}
 	room, err := s.node.Admin().EnsureRoom(s.t.Context(), r)
 	assert.NoError(s.t, err)
+	awaitNextTimestamp()
 	return testRoom{room, s}
 }
 
