@@ -1,7 +1,11 @@
 package web_test
 
 import (
+	"bufio"
+	"io"
 	"net"
+	"net/http"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -12,18 +16,20 @@ import (
 
 	"example.com/chat/internal/base/connlimit"
 	"example.com/chat/rpc/chatpb"
+	"example.com/chat/rpc/web"
 )
 
-// tcpListener gives each simulated connection a local TCP address, by which
-// package connlimit finds it.
+// tcpListener gives each simulated connection TCP addresses, by which package
+// connlimit finds it.
 type tcpListener struct{ net.Listener }
 
 type tcpConn struct {
 	net.Conn
-	local net.TCPAddr
+	local, remote net.TCPAddr
 }
 
-func (c *tcpConn) LocalAddr() net.Addr { return &c.local }
+func (c *tcpConn) LocalAddr() net.Addr  { return &c.local }
+func (c *tcpConn) RemoteAddr() net.Addr { return &c.remote }
 
 func (l tcpListener) Accept() (net.Conn, error) {
 	conn, err := l.Listener.Accept()
@@ -104,5 +110,37 @@ func TestSocket_OverloadWithoutUser(t *testing.T) {
 		assert.Equal(t, ws.StatusNormalClosure, s.closeCode())
 		assert.True(t, time.Since(start) < 2*time.Minute, "closed after %v", time.Since(start))
 		time.Sleep(delay) // for the read
+	})
+}
+
+// Pipelined requests need further turns, although one read has brought them.
+func TestServer_Pipelining(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const addr, batches, requests = "overloaded.sim:80", 50, 20
+		h, _ := blockingHost(t, testOptions{})
+		var turns atomic.Int64
+		l := connlimit.NewTestListener(tcpListener{h.network.Listen(addr)}, func() { turns.Add(1) })
+
+		server := web.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+		go func() { _ = server.Serve(l) }()   // ends with Close
+		defer func() { _ = server.Close() }() // nothing is left to write
+
+		conn, err := h.network.Dialer("browser")(t.Context(), addr)
+		assert.NoError(t, err)
+		responses := bufio.NewReader(conn)
+
+		for range batches {
+			time.Sleep(time.Second) // ends the burst of writes
+			_, err := io.WriteString(conn, strings.Repeat("GET / HTTP/1.1\r\nHost: chat\r\n\r\n", requests))
+			assert.NoError(t, err)
+			for range requests {
+				response, err := http.ReadResponse(responses, nil)
+				assert.NoError(t, err)
+				assert.NoError(t, response.Body.Close())
+			}
+		}
+
+		// The reads need one turn for each batch, and the requests five on average.
+		assert.True(t, turns.Load() > 3*batches, "%d turns", turns.Load())
 	})
 }

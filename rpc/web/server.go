@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"log"
+	"math/rand/v2"
 	"net"
 	"net/http"
 	"regexp"
@@ -197,6 +198,7 @@ func (l errorLog) Write(line []byte) (int, error) {
 // exhaust the memory. The server therefore closes idle connections through
 // ConnState.
 func newServer(handler http.Handler) *http.Server {
+	var idle idleConns
 	return &http.Server{
 		Handler:           handler,
 		MaxHeaderBytes:    16 << 10,
@@ -216,8 +218,28 @@ func newServer(handler http.Handler) *http.Server {
 		// TestServer_IdleTimeoutKeepsConns reports when Go is fixed and this
 		// field can be used.
 		IdleTimeout: -1,
-		ConnState:   new(idleConns).recordState,
+		ConnState: func(conn net.Conn, state http.ConnState) {
+			idle.recordState(conn, state)
+			limitPipelining(conn, state)
+		},
 	}
+}
+
+// requestsPerYield is the average number of HTTP/1 requests after which a
+// connection yields the CPU.
+const requestsPerYield = 4
+
+// limitPipelining keeps a client from occupying a CPU with hundreds of HTTP/1
+// requests that arrive in one read. It waits after a response, and so delays
+// only the next request.
+func limitPipelining(conn net.Conn, state http.ConnState) {
+	if state != http.StateIdle || rand.N(requestsPerYield) != 0 {
+		return
+	}
+	if t, ok := conn.(*tls.Conn); ok && t.ConnectionState().NegotiatedProtocol == "h2" {
+		return // this goroutine also writes the responses
+	}
+	connlimit.Yield(conn.RemoteAddr())
 }
 
 // idleConns closes the connections of a server after idleTimeout.

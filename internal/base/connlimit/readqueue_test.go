@@ -82,9 +82,9 @@ func countTurns() (*readQueue, *int) {
 // the responses to a few requests do not.
 func TestReadQueue_Writes(t *testing.T) {
 	for name, tt := range map[string]struct{ bursts, writes, want int }{
-		"events":             {500, 1, 0},
-		"responses":          {500, freeWrites, 0},
-		"pipelined requests": {1, freeWrites + 10*writesPerTurn, 10},
+		"events":    {500, 1, 0},
+		"responses": {500, freeWrites, 0},
+		"flood":     {1, freeWrites + 10*writesPerTurn, 10},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			q, turns := countTurns()
