@@ -523,7 +523,7 @@ export class Mirror {
    * marker about a second later. In a large room, further markers follow
    * {@link pace}. A waiting marker is sent when the program stops watching the
    * room, when the page is hidden or Client.background is set, and when the
-   * mirror is closed.
+   * mirror is closed. Until then, the mirror retries it during an outage.
    *
    * A window drops old messages only when it knows where the reader is: more
    * than 200 messages before a new marker. Without markers, it stops being

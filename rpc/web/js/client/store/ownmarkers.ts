@@ -1,4 +1,5 @@
 import type { Client } from "../api/client.ts";
+import { retryable } from "../base/errors.ts";
 import { countNotifying } from "../base/notifications.ts";
 import type { Visibility } from "../base/visibility.ts";
 import { awaitsMessages, withMarker, withPartlyRead } from "./mirroredroom.ts";
@@ -96,12 +97,12 @@ export class OwnMarkers {
   }
 
   async #call(roomId: string, seq: bigint) {
-    // After a failure, the marker for the next message makes up for this one.
-    await this.#client.messages.markRead({ roomId, seq }).catch(() => {});
+    // An overload or an outage can last longer than a call.
+    const mustRetry = await this.#client.messages.markRead({ roomId, seq }).then(() => false, retryable);
 
     if (this.#calls.get(roomId)?.seq === seq) this.#calls.delete(roomId);
     if ((this.#badgeMarkers.get(roomId) ?? 0n) <= seq) this.#badgeMarkers.delete(roomId);
-    if (this.#store.markers.get(roomId) === seq) this.#store.markers.delete(roomId);
+    if (!mustRetry && this.#store.markers.get(roomId) === seq) this.#store.markers.delete(roomId);
     else this.#plan(roomId);
   }
 }

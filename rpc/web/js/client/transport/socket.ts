@@ -243,11 +243,11 @@ export class Socket {
     if (!call || call.isCancelled) return;
 
     call.isCancelled = true;
-    const isBroken = watchdog?.timedOut && Date.now() - this.#lastMessageTime >= maxIdleTime;
-    if (isBroken) return this.#end("broken");
+    this.#send({ id, cancel: true }); // an overloaded node then skips the call
 
-    this.#send({ id, cancel: true });
-    if (this.#isReleased) this.release();
+    const isBroken = watchdog?.timedOut && Date.now() - this.#lastMessageTime >= maxIdleTime;
+    if (isBroken) this.#end("broken");
+    else if (this.#isReleased) this.release();
   }
 
   #send(request: MessageInitShape<typeof SocketRequestSchema>) {
