@@ -2,6 +2,7 @@ package web_test
 
 import (
 	"bufio"
+	"context"
 	"io"
 	"net"
 	"net/http"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/alecthomas/assert/v2"
 	"github.com/gobwas/ws"
+	"google.golang.org/grpc"
 
 	"example.com/chat/internal/base/connlimit"
 	"example.com/chat/rpc/chatpb"
@@ -94,6 +96,44 @@ func TestSocket_Overload(t *testing.T) {
 				assert.NotEqual(t, "stale", name)
 			}
 		}
+	})
+}
+
+// An overloaded node reads a call together with what follows it. It skips a
+// canceled call, but runs the last calls of a page that closes.
+func TestSocket_OverloadCancellation(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const calls = 50
+		var started atomic.Int64
+		var o testOptions
+		o.web.UnaryInterceptor = func(ctx context.Context, req any, _ *grpc.UnaryServerInfo, next grpc.UnaryHandler) (any, error) {
+			if _, ok := req.(*chatpb.MarkReadRequest); ok {
+				started.Add(1)
+			}
+			return next(ctx, req)
+		}
+		h, _ := blockingHost(t, o)
+		s, setDelay := h.openQueuedSocket()
+
+		setDelay(time.Second)
+		for range calls {
+			id := s.start("MessageService/MarkRead", &chatpb.MarkReadRequest{}, nil)
+			assert.NoError(t, s.Send(&chatpb.SocketRequest{Id: id, Cancel: true}))
+		}
+		for range calls {
+			s.receive()
+		}
+		// An idle CPU can start a call before its cancellation is read.
+		assert.True(t, started.Swap(0) < calls, "all canceled calls have run")
+
+		setDelay(time.Second)
+		for range calls {
+			s.start("MessageService/MarkRead", &chatpb.MarkReadRequest{}, nil)
+		}
+		assert.NoError(t, s.SendFrame(ws.NewCloseFrame(nil)))
+		s.closeCode()
+		synctest.Wait()
+		assert.Equal(t, calls, started.Load())
 	})
 }
 

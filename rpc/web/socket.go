@@ -319,6 +319,7 @@ func (c *socket) cancelCall(id uint32) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if call := c.calls[id]; call != nil && call.ctx.Err() == nil {
+		call.isAbandoned.Store(true)
 		call.cancel()
 		return nil
 	}

@@ -86,6 +86,10 @@ type socketCall struct {
 	cancel  context.CancelFunc
 	index   atomic.Uint64 // of the response header
 
+	// isAbandoned is true if the client has canceled the call. The end of the
+	// socket is no such case: a page sends its last read marker while it closes.
+	isAbandoned atomic.Bool
+
 	// answered ends when the response is written. A client can end ctx and
 	// still leave the response unread, so the limits of package guard use
 	// answered.
@@ -130,9 +134,10 @@ func (c *socket) newCall(r *chatpb.SocketRequest, method *socketMethod, size int
 		call.ctx = c.mux.slowCalls.Track(ctx, call.answered, c.conn.from, call.cancel)
 	}
 
-	// A small request has arrived, so it is never slow, however long it waits for
-	// a CPU. The limit for unread responses still needs the context of Track.
-	if size <= guard.SmallMessageBytes {
+	// A request that has arrived and bypasses the codingQueue is never slow,
+	// however long it waits for a CPU. The limit for unread responses still needs
+	// the context of Track.
+	if size <= maxSmallSize {
 		guard.UntrackCall(call.ctx)
 	}
 	return call
@@ -187,6 +192,11 @@ func (c *socketCall) run() {
 }
 
 func (c *socketCall) runUnary() (answer []byte, err error) {
+	// An overloaded node may read a call together with its cancellation.
+	if c.isAbandoned.Load() {
+		return nil, context.Canceled
+	}
+
 	mux := c.socket.mux
 	decode := func(to any) error {
 		defer func() { c.request.data = nil }() // it may be larger than its content

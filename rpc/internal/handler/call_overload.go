@@ -29,12 +29,9 @@ func queueDelay(ctx context.Context) time.Duration {
 	return delay
 }
 
-// checkDeadline rejects a call whose caller has given up. A request carries a
+// checkDeadline rejects a call whose deadline has passed. A request carries a
 // timeout, which the server counts only from the end of the request's wait.
 func checkDeadline(ctx context.Context) error {
-	if err := ctx.Err(); err != nil {
-		return err
-	}
 	deadline, ok := ctx.Deadline()
 	if !ok {
 		return nil
