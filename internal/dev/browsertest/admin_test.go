@@ -364,12 +364,15 @@ func (a adminTest) testCluster() {
 	}
 	a.page.click("nav button", "Accounts")
 	a.page.click(".notice button", "Show cluster status")
-	waitUntil(a.t, "the page shows that there is no leader", func() bool {
+	shows := func(selector, text string) bool {
+		return eval[bool](a.t, a.page, a.page.find(selector, text)+" !== undefined")
+	}
+	// The finding can follow the loss of the leader by seconds.
+	waitUntil(a.t, "the page shows that there is no leader, and a critical finding", func() bool {
 		a.page.click("button", "Check again")
 		a.waitUntilLoaded()
-		return eval[bool](a.t, a.page, a.page.find(".health", "no leader")+" !== undefined")
+		return shows(".health", "no leader") && shows(".tag", "critical")
 	})
-	a.page.sees(".tag", "critical")
 	a.page.checkAccessible("cluster")
 	a.page.screenshot("admin-cluster")
 }
