@@ -103,10 +103,14 @@ func TestReplica_ParallelWrites(t *testing.T) {
 
 // A restarted follower learns the commit index as soon as the leader has
 // connected to it again, although there are no new commits.
+//
+// The shortest downtime is not zero, as that of a real process never is. In fake
+// time, the leader could otherwise reconnect to the new process in the instant
+// of the crash. No heartbeat would fail, and so nothing would show the restart.
 func TestReplica_RestartedFollower(t *testing.T) {
 	heavy.Only(t)
 	for downtime, limit := range map[time.Duration]time.Duration{
-		0:                      500 * time.Millisecond,
+		time.Millisecond:       500 * time.Millisecond,
 		150 * time.Millisecond: 400 * time.Millisecond,
 		5 * time.Second:        1500 * time.Millisecond,
 	} {
