@@ -10,6 +10,8 @@ import (
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/connectivity"
+
+	"example.com/chat/rpc/internal/retry"
 )
 
 const (
@@ -44,6 +46,8 @@ type connection struct {
 	// arrived, in nanoseconds since 1970. It is 0 once the message is complete.
 	lastProgress atomic.Int64
 
+	lastMessage atomic.Int64 // when a message last arrived, in the same unit
+
 	// The mu of endpointList guards the fields below.
 	calls        int         // calls and subscriptions in progress
 	failingSince time.Time   // when the first of the recently failed calls began
@@ -63,13 +67,15 @@ type failure struct {
 func (c *connection) isOpen() bool { return c != nil && c.GetState() == connectivity.Ready }
 
 // awaitOpen waits while the connection opens, and returns an error if the node
-// is silent for responseTimeout, or if ctx ends. If the connection fails, it
-// returns nil, because the call then reports the cause.
+// is silent for too long, or if ctx ends. If the connection fails, it returns
+// nil, because the call then reports the cause.
 //
 // The timeout of a call grows, and that of a transfer is long, because the
 // cluster may only be slow. A node that is frozen or gone must not get all that
-// time, or a few such nodes would use up the time of the call.
-func (c *connection) awaitOpen(ctx context.Context) error {
+// time at its first attempt, or a few such nodes would use up the time of the
+// call.
+func (l waitLimit) awaitOpen(ctx context.Context) error {
+	c := l.conn
 	state := c.GetState()
 	if state != connectivity.Idle && state != connectivity.Connecting {
 		return nil
@@ -77,7 +83,10 @@ func (c *connection) awaitOpen(ctx context.Context) error {
 
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	watchdog := newWatchdog(c, responseTimeout, func() { cancel(context.DeadlineExceeded) })
+	if !l.wasSilent {
+		l.timeout = retry.MinTimeout
+	}
+	watchdog := newWatchdog(l, func() { cancel(context.DeadlineExceeded) })
 	defer watchdog.stop()
 
 	c.Connect()
@@ -156,6 +165,7 @@ func (l *endpointList) leaveIfUselessLocked(ep *endpoint) {
 	state := conn.GetState()
 	opensSlowly := state == connectivity.Connecting && conn.lastFailure.timedOut
 	switch {
+	case opensSlowly && ep.isNode: // a new connection would only join the same queue
 	case opensSlowly && ep.slowConn == nil:
 		ep.conn = nil
 		ep.slowConn = conn
@@ -165,7 +175,8 @@ func (l *endpointList) leaveIfUselessLocked(ep *endpoint) {
 	case state != connectivity.Ready || !conn.lastFailure.wasOpen:
 		// gRPC is dialing again by itself, or has just done so.
 		conn.failingSince = time.Time{}
-	case ep.isNode && !conn.lastFailure.timedOut: // a new connection would reach the same node
+	case ep.isNode && (!conn.lastFailure.timedOut || conn.silence() < time.Since(conn.failingSince)):
+		// The connection works, and a new one would reach the same node.
 	case ep.allowReplacementLocked():
 		l.retireLocked(&ep.conn)
 	}
@@ -222,7 +233,7 @@ func (l *endpointList) closeIfUnusedLocked(conn *connection) {
 // gRPC shows only complete messages. So timeouts wait while isReceiving is
 // true.
 func (c *connection) isReceiving() bool {
-	return time.Since(time.Unix(0, c.lastProgress.Load())) < responseTimeout
+	return time.Since(time.Unix(0, c.lastProgress.Load())) < retry.MinTimeout
 }
 
 func (c *connection) recordProgress() { c.lastProgress.Store(time.Now().UnixNano()) }
@@ -230,7 +241,13 @@ func (c *connection) recordProgress() { c.lastProgress.Store(time.Now().UnixNano
 // recordMessage records that a message is complete, which ends isReceiving.
 // Otherwise the messages of one call would hide the silence of another call on
 // the same connection.
-func (c *connection) recordMessage() { c.lastProgress.Store(0) }
+func (c *connection) recordMessage(now time.Time) {
+	c.lastProgress.Store(0)
+	c.lastMessage.Store(now.UnixNano())
+}
+
+// silence returns the time since the last message of any call or stream.
+func (c *connection) silence() time.Duration { return time.Since(time.Unix(0, c.lastMessage.Load())) }
 
 // observeReads returns a dial function whose connections report to isReceiving.
 func (c *connection) observeReads(

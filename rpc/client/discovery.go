@@ -47,7 +47,13 @@ func (c *Client) discoverNodes() {
 		// another node anyway. The next request can use that connection.
 		pause := minDiscoveryBackoff
 		for {
-			mayConnect := pause > minDiscoveryBackoff
+			// A slow cluster gets only the requests of an idle client.
+			isSlow := c.endpoints.policy.IsSlow()
+			if isSlow {
+				sleepContext(c.ctx, discoveryInterval/2)
+			}
+
+			mayConnect := pause > minDiscoveryBackoff && !isSlow
 			if c.requestNodes(mayConnect) {
 				break
 			}
@@ -72,7 +78,7 @@ func (c *Client) requestNodes(mayConnect bool) bool {
 			break
 		}
 
-		a := attempt{conn: conn, token: c.Token(), timeout: responseTimeout}
+		a := attempt{waitLimit: waitLimit{conn: conn, timeout: c.endpoints.policy.Timeout()}, token: c.Token()}
 		result := callNode(c.ctx, c, a, chatpb.NewClusterServiceClient, chatpb.ClusterServiceClient.GetStatus,
 			&chatpb.GetStatusRequest{})
 		c.endpoints.release(conn)

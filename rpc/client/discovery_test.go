@@ -21,6 +21,7 @@ import (
 	"example.com/chat/internal/base/cursor"
 	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/rpc/chatpb"
+	"example.com/chat/rpc/internal/retry"
 )
 
 // replaceableCluster is a fakeCluster whose nodes share a log and can be
@@ -145,11 +146,11 @@ func TestDiscovery_AllNodesReplaced(t *testing.T) {
 		took time.Duration // upper limit for a send
 	}{
 		"removed":         {removed, false, 0},
-		"removed, last":   {removed, true, steadyRetryDelay},
+		"removed, last":   {removed, true, retry.MinBackoff},
 		"shut down":       {shutDown, false, 0},
-		"shut down, last": {shutDown, true, steadyRetryDelay},
+		"shut down, last": {shutDown, true, retry.MinBackoff},
 		"killed":          {killed, false, 0},
-		"cut off":         {cutOff, false, responseTimeout},
+		"cut off":         {cutOff, false, retry.MinTimeout},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -232,7 +233,7 @@ func TestDiscovery_NameFirst(t *testing.T) {
 				for range 5 {
 					c.net.Cut("client", c.removeNode(0, chaterr.ErrClosed).addr)
 				}
-				assert.Equal(t, timeouts*responseTimeout, elapsed(send))
+				assert.Equal(t, timeouts*retry.MinTimeout, elapsed(send))
 			})
 		})
 	}
@@ -361,12 +362,12 @@ func TestEndpointList_Update(t *testing.T) {
 
 	assert.NoError(t, l.prefer("n2:1"))
 	n2, err := l.pick()
-	if err != nil || n2.endpoint.addr != "n2:1" {
+	if err != nil || n2.conn.endpoint.addr != "n2:1" {
 		t.Fatalf("picked %v, %v", n2, err)
 	}
 	update(true, []string{"n3:1"}, "n2:1", "n3:1", "given:1", "other:1")
 
-	l.release(n2)
+	l.release(n2.conn)
 	update(false, []string{"n4:1"}, "n2:1", "n4:1", "n3:1", "given:1", "other:1")
 	update(true, []string{"n4:1"}, "n4:1", "given:1", "other:1")
 	assert.NoError(t, l.close())

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"hash"
 	"io"
+	"time"
 
 	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/internal/base/grpcerr"
@@ -130,7 +131,7 @@ func (d *Download) receiveFromNode(ctx context.Context, conn *connection, watchd
 		} else if err != nil {
 			return err
 		}
-		conn.recordMessage()
+		conn.recordMessage(time.Now())
 
 		if d.hash == nil {
 			d.File = AttachmentFromProto(frame.Attachment)

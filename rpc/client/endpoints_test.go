@@ -14,6 +14,7 @@ import (
 	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/internal/dev/must"
 	"example.com/chat/rpc/chatpb"
+	"example.com/chat/rpc/internal/retry"
 )
 
 // startNodes starts n1 and further nodes that serve sends, subscriptions and
@@ -55,7 +56,7 @@ func sendText(ctx context.Context, cl *Client) error {
 var clientTasks = map[string]func(context.Context, *Client) error{
 	"send": sendText,
 	"subscribe": func(ctx context.Context, cl *Client) error {
-		ctx, cancel := context.WithTimeout(ctx, defaultCallTimeout)
+		ctx, cancel := context.WithTimeout(ctx, retry.MaxTimeout)
 		defer cancel()
 		_, err := cl.Subscribe(ctx, SubscribeOptions{})
 		return err
@@ -147,7 +148,7 @@ func TestEndpoints_DeadServers(t *testing.T) {
 		cl := c.newClient(nodes[0])
 		nodes[0].kill()
 		assert.NoError(t, sendText(t.Context(), cl))
-		if d := time.Since(start); d > election+steadyRetryDelay {
+		if d := time.Since(start); d > election+retry.MinBackoff {
 			t.Errorf("the send took %v", d)
 		}
 	})
@@ -181,11 +182,11 @@ func TestEndpoints_WrongReport(t *testing.T) {
 
 				assert.NoError(t, sendText(t.Context(), c.newClient(nodes[0])))
 				for i := 1; i < len(attempts); i++ {
-					if pause := attempts[i] - attempts[i-1]; pause > 2*delay+responseTimeout {
+					if pause := attempts[i] - attempts[i-1]; pause > 2*delay+retry.MinTimeout {
 						t.Errorf("the first node got no attempt for %v", pause)
 					}
 				}
-				assert.True(t, attempts[len(attempts)-1] > 2*responseTimeout, "attempts at %v", attempts)
+				assert.True(t, attempts[len(attempts)-1] > 2*retry.MinTimeout, "attempts at %v", attempts)
 			})
 		})
 	}

@@ -221,7 +221,8 @@ func (t *transfer) run(ctx context.Context, req proto.Message,
 	_, err := tryNodes(ctx, t.client, req, func(_ context.Context, a attempt) (result attemptResult[struct{}]) {
 		ctx, cancel := context.WithCancelCause(ctx)
 		defer cancel(nil)
-		watchdog := newWatchdog(a.conn, t.stallTimeout, func() { cancel(errStalled) })
+		limit := waitLimit{conn: a.conn, timeout: t.stallTimeout, isTransfer: true}
+		watchdog := newWatchdog(limit, func() { cancel(errStalled) })
 		defer watchdog.stop()
 
 		t.isSent = false

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"example.com/chat/internal/base/chaterr"
 )
@@ -117,7 +118,7 @@ func (c *Client) learnAccount(ctx context.Context) {
 		return
 	}
 
-	ctx, cancel := context.WithTimeout(ctx, maxResponseTimeout)
+	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
 	if account, err := c.OwnAccount(ctx); err == nil {
 		c.mu.Lock()

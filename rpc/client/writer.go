@@ -15,6 +15,7 @@ import (
 	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/internal/base/grpcerr"
 	"example.com/chat/rpc/chatpb"
+	"example.com/chat/rpc/internal/retry"
 	"example.com/chat/rpc/internal/text/control"
 )
 
@@ -390,7 +391,9 @@ func retryCall(ctx context.Context, call func(context.Context) error) error {
 	defer cancel()
 
 	var unknown error // of an attempt that may have succeeded
+	var policy retry.Policy
 	for {
+		start := time.Now()
 		err := call(ctx)
 		switch {
 		case errors.Is(err, chaterr.ErrUnknownOutcome):
@@ -402,7 +405,8 @@ func retryCall(ctx context.Context, call func(context.Context) error) error {
 			return cmp.Or(unknown, err)
 		}
 
-		if !sleepContext(ctx, overloadBackoff(err)) {
+		backoff := policy.RecordFailure(start, true)
+		if !sleepContext(ctx, max(backoff, retry.AddJitter(grpcerr.RetryDelay(err)))) {
 			return cmp.Or(unknown, err)
 		}
 	}

@@ -7,15 +7,14 @@ import (
 	"time"
 
 	"example.com/chat/internal/base/grpcerr"
+	"example.com/chat/internal/base/wait"
 	"example.com/chat/rpc/client"
+	"example.com/chat/rpc/internal/retry"
 )
 
-const (
-	// retryTime is how long a call is retried. The client gives up after some
-	// seconds, which a busy cluster can exceed once in a long import or export.
-	retryTime    = 2 * time.Minute
-	retryBackoff = 200 * time.Millisecond
-)
+// retryTime is how long a call is retried. The client gives up after some
+// seconds, which a busy cluster can exceed once in a long import or export.
+const retryTime = 2 * time.Minute
 
 // Retry repeats an idempotent call while it fails because of a failover, a busy
 // cluster or an unreachable bucket, or with one of the errors in also.
@@ -24,7 +23,9 @@ func Retry[T any](ctx context.Context, call func() (T, error), also ...error) (T
 		client.ErrNoLeader, client.ErrUnknownOutcome, client.ErrOverloaded, client.ErrBucketUnavailable)
 
 	var deadline time.Time
+	var policy retry.Policy
 	for {
+		start := time.Now()
 		result, err := call()
 		isTemporary := grpcerr.RetryDelay(err) > 0 ||
 			slices.ContainsFunc(temporary, func(target error) bool { return errors.Is(err, target) })
@@ -34,6 +35,6 @@ func Retry[T any](ctx context.Context, call func() (T, error), also ...error) (T
 		if !isTemporary || ctx.Err() != nil || time.Now().After(deadline) {
 			return result, err
 		}
-		time.Sleep(retryBackoff)
+		wait.Sleep(ctx, max(policy.RecordFailure(start, true), retry.AddJitter(grpcerr.RetryDelay(err))))
 	}
 }

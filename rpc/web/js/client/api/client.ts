@@ -23,7 +23,7 @@ import { Session } from "../transport/session.ts";
 import { canShare, SharedStream, subscribeShared, type Subscribe } from "../transport/sharedstream.ts";
 import { SignalRequest, toPresenceUsers } from "../base/signals.ts";
 import { subscribe, type SubscriptionOptions } from "../transport/subscription.ts";
-import { FailoverTransport, maxResponseTimeout } from "../transport/transport.ts";
+import { FailoverTransport } from "../transport/transport.ts";
 import { MessageWriter, type StreamDraft, type StreamTarget } from "./writer.ts";
 
 /** Options configures a {@link Client}. */
@@ -309,7 +309,7 @@ export class Client {
    * attempt ends the session. After a failure, the name stays unknown.
    */
   async #learnAccount(token: string) {
-    const own = await this.accounts.getOwnAccount({}, { timeoutMs: maxResponseTimeout }).catch(() => {});
+    const own = await this.accounts.getOwnAccount({}, { timeoutMs: 10_000 }).catch(() => {});
     if (own?.account && token === this.token) this.#session.account = own.account.name;
   }
 

@@ -7,7 +7,8 @@ import { removeMetadata } from "./metadata.ts";
 import { retry } from "../base/retry.ts";
 import { sleep } from "../base/sleep.ts";
 import { download, upload, type TransferOptions } from "../transport/transfer.ts";
-import { stallTimeout, type FailoverTransport } from "../transport/transport.ts";
+import { stallTimeout } from "../transport/retries.ts";
+import type { FailoverTransport } from "../transport/transport.ts";
 
 /** UploadOptions configures {@link Files.upload}. */
 export interface UploadOptions extends TransferOptions {

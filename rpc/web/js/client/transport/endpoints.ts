@@ -1,25 +1,29 @@
-import { sleep } from "../base/sleep.ts";
+import type { Failure } from "../base/errors.ts";
+import { onReturn, sleep } from "../base/sleep.ts";
+import {
+  heartbeatInterval,
+  maxPatience,
+  maxSilence,
+  minBackoff,
+  minTimeout,
+  RetryPolicy,
+  slowResponse,
+} from "./retrypolicy.ts";
 import type { Socket } from "./socket.ts";
 import type { Watchdog } from "./watchdog.ts";
-
-/**
- * A node that responds but has no leader will probably work again soon, because
- * an election takes less than a second. So the first steadyRetries attempts
- * have a constant delay, in milliseconds, and only later attempts back off.
- */
-const steadyRetryDelay = 100;
-const steadyRetries = 50;
-const maxRetryDelay = 5_000;
 
 /** Endpoint is a node, together with what the client knows about its health. */
 export interface Endpoint {
   readonly baseUrl: string;
 
-  /** The number of consecutive calls that the node could not serve. */
-  failures: number;
-
-  /** The time, as in Date.now, before which the client avoids the node. */
+  /**
+   * The time, as in Date.now, before which the client avoids the node. It is 0
+   * unless the last attempt has failed.
+   */
   retryAt: number;
+
+  /** The time of the last response or frame, as in Date.now. */
+  lastHeard: number;
 
   /** Whether the last attempt has timed out. */
   isSilent: boolean;
@@ -36,6 +40,7 @@ export interface Endpoint {
  * order of preference. All times are in milliseconds.
  */
 export class EndpointList {
+  readonly policy = new RetryPolicy();
   #endpoints: Endpoint[] = [];
 
   constructor(baseUrls: string[]) {
@@ -45,8 +50,8 @@ export class EndpointList {
       const place = Math.floor(Math.random() * (this.#endpoints.length + 1));
       const e: Endpoint = {
         baseUrl,
-        failures: 0,
         retryAt: 0,
+        lastHeard: 0,
         isSilent: false,
         watchdogs: new Set(),
         sockets: new Set(),
@@ -63,7 +68,7 @@ export class EndpointList {
   pick(preferSocket = false): Endpoint {
     const now = Date.now();
     const next =
-      this.#endpoints.find((e) => preferSocket && e.sockets.size && !e.failures) ??
+      this.#endpoints.find((e) => preferSocket && e.sockets.size && !e.retryAt) ??
       this.#endpoints.find((e) => e.retryAt <= now) ??
       this.#endpoints.reduce((a, b) => (b.retryAt < a.retryAt ? b : a));
     this.#endpoints = [next, ...this.#endpoints.filter((e) => e !== next)];
@@ -85,8 +90,35 @@ export class EndpointList {
     this.#endpoints = [...this.#endpoints.filter((o) => o !== e), e];
   }
 
+  /** applyPolicy gives an attempt at a node the time that the policy allows. */
+  applyPolicy(e: Endpoint, watchdog: Watchdog) {
+    watchdog.timeout = Math.max(watchdog.timeout, this.policy.timeout);
+
+    // A node can die directly after an overload, so only a sign of life earns it
+    // a long timeout. A node that was silent is tried only if no better one is left.
+    const silence = e.isSilent ? maxPatience : maxSilence;
+    watchdog.getLimit = () => (Date.now() - e.lastHeard >= silence ? silence : Infinity);
+
+    // After a suspension or a change of the network, the connection has most
+    // likely failed, and the cluster may be fast again.
+    onReturn(() => {
+      this.policy.reset();
+      watchdog.isOutdated = true;
+      watchdog.timeout = Math.min(watchdog.timeout, maxSilence);
+      watchdog.cancelAfter(heartbeatInterval + slowResponse);
+    }, watchdog.signal);
+  }
+
+  /** learnFromFailure updates the policy with an attempt that has failed. */
+  learnFromFailure({ timedOut, timeout, waitTime, isOutdated }: Watchdog, { byChat, errorClass }: Failure) {
+    if (isOutdated) return;
+    if (timedOut) this.policy.recordTimeout(Math.min(timeout, waitTime));
+    else if (errorClass === "overloaded") this.policy.recordResponse(Math.max(waitTime, slowResponse));
+    else if (byChat) this.policy.recordResponse(waitTime);
+  }
+
   markWorking(e: Endpoint) {
-    e.failures = 0;
+    e.lastHeard = Date.now();
     e.retryAt = 0;
     e.isSilent = false;
   }
@@ -98,36 +130,30 @@ export class EndpointList {
 
   /**
    * markFailed records that a node could not serve a call, and sets the time of
-   * its next attempt. responded is true if the node itself has reported the
-   * failure, and watchdog is that of the attempt. Concurrent calls that fail
-   * together count as one failure.
+   * its next attempt. watchdog is that of the failed attempt.
    */
-  markFailed(e: Endpoint, responded: boolean, { startTime, timedOut }: Watchdog) {
+  markFailed(e: Endpoint, { startTime, timedOut }: Watchdog, { errorClass }: Failure) {
     const now = Date.now();
     e.isSilent = timedOut;
 
     // The backoff of one node can end while a call waits for another node. So
     // two nodes that fail slowly would get all attempts, unless they move to
     // the back. After a timeout, the nodes that respond come first again.
-    if (timedOut || now - startTime >= steadyRetryDelay) this.moveToBack(e);
+    if (timedOut || now - startTime >= minBackoff) this.moveToBack(e);
     if (timedOut) this.#endpoints.sort((a, b) => Number(a.isSilent) - Number(b.isSilent));
 
-    if (now < e.retryAt) return;
-
-    e.failures++;
-    const backoff = Math.min(50 * 2 ** e.failures, maxRetryDelay) * (0.75 + Math.random() / 2);
-    const isSteady = responded && e.failures <= steadyRetries;
-    e.retryAt = now + (isSteady ? steadyRetryDelay : backoff);
+    // An attempt that has timed out has waited long enough.
+    const backoff = this.policy.recordFailure(startTime, errorClass === "notDone");
+    if (now >= e.retryAt) e.retryAt = now + (timedOut ? minBackoff : backoff);
   }
 
   /**
-   * checkStreams is called when a node has not responded to a call. The event
-   * streams of that node have then probably failed, too. So checkStreams ends
-   * those that have been idle for the given time, without waiting for their own
-   * timeout.
+   * checkStreams is called when a node has not responded to a call that the
+   * cluster has then served quickly. It ends the idle event streams of that node,
+   * without waiting for their own timeout.
    */
-  checkStreams(e: Endpoint, idleTime: number) {
-    for (const watchdog of e.watchdogs) watchdog.cancelAfter(idleTime);
+  checkStreams(e: Endpoint) {
+    for (const watchdog of e.watchdogs) watchdog.cancelAfter(minTimeout);
   }
 
   /**
@@ -138,6 +164,9 @@ export class EndpointList {
   async waitForRetry(signal?: AbortSignal, minDelay = 0) {
     const delay = Math.min(...this.#endpoints.map((e) => e.retryAt)) - Date.now();
     const hasReturned = await sleep(Math.max(delay, minDelay), signal);
-    if (hasReturned) for (const e of this.#endpoints) e.retryAt = 0;
+    if (!hasReturned) return;
+
+    this.policy.reset();
+    for (const e of this.#endpoints) e.retryAt = 0;
   }
 }

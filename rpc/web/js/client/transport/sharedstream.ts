@@ -6,8 +6,8 @@ import { SubscribeResponseSchema, type SubscribeResponse } from "../../gen/raftc
 import { SharedSignals } from "./sharedsignals.ts";
 import { SignalRequest } from "../base/signals.ts";
 import { sleep } from "../base/sleep.ts";
-import { heartbeatTimeout, type SubscriptionOptions } from "./subscription.ts";
-import { responseTimeout } from "./transport.ts";
+import { maxSilence, minTimeout } from "./retrypolicy.ts";
+import type { SubscriptionOptions } from "./subscription.ts";
 
 /** Post is what the tab with the connection sends to the other tabs. */
 interface Post {
@@ -118,8 +118,8 @@ export class SharedStream {
   #live = false;
 
   /**
-   * The time at which the connection of this tab last received bytes or began
-   * an attempt.
+   * The time at which the connection of this tab last received bytes, or was
+   * still trying to reach a node.
    */
   #lastActive = 0;
 
@@ -178,7 +178,7 @@ export class SharedStream {
       if (post) return post;
       if (this.#error) throw this.#error;
 
-      const hasArrived = await this.#waitForPost(pinged ? responseTimeout : heartbeatTimeout);
+      const hasArrived = await this.#waitForPost(pinged ? minTimeout : maxSilence);
       if (hasArrived || this.#isConnected) {
         pinged = false;
       } else if (pinged) {
@@ -256,6 +256,10 @@ export class SharedStream {
       if (reason(cause) === "NO_TOKEN") lost.abort();
     };
 
+    // A slow cluster needs long attempts, which another tab would only begin
+    // again. So the tab counts as active for as long as its timers run.
+    const timer = setInterval(() => this.#live || onProgress(), minTimeout);
+
     try {
       const request = await this.#signals.combineRequests(signal);
       for await (const frame of this.#subscribe({ cursor: after, signal, request, onLost, onProgress })) {
@@ -266,6 +270,8 @@ export class SharedStream {
       }
     } catch (err) {
       this.#fail(err);
+    } finally {
+      clearInterval(timer);
     }
   }
 
@@ -280,10 +286,7 @@ export class SharedStream {
    * progress.
    */
   #respondToPing() {
-    // Without a node, the time has to cover an attempt and the backoff after
-    // it.
-    const maxInactivity = this.#live ? heartbeatTimeout : 2 * heartbeatTimeout;
-    if (!this.#isConnected || Date.now() - this.#lastActive > maxInactivity) return;
+    if (!this.#isConnected || Date.now() - this.#lastActive > maxSilence) return;
 
     const frame = this.#live ? create(SubscribeResponseSchema, { cursor: this.#received }) : undefined;
     this.#channel.postMessage({ after: this.#received, frame } satisfies Post);

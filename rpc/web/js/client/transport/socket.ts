@@ -7,11 +7,9 @@ import { SubscribeRequestSchema, type SubscribeResponse } from "../../gen/raftch
 import { SocketRequestSchema, SocketResponseSchema, type SocketResponse } from "../../gen/raftchat/v1/socket_pb.ts";
 import { ErrorInfoSchema, RetryInfoSchema } from "../../gen/google/rpc/error_details_pb.ts";
 import { checkSocket } from "./redirect.ts";
+import { heartbeatInterval, maxPatience, minTimeout } from "./retrypolicy.ts";
 import { sleep } from "../base/sleep.ts";
 import type { Attempt, Watchdog } from "./watchdog.ts";
-
-/** The milliseconds after which the client gives up a handshake. */
-export const handshakeTimeout = 10_000;
 
 /** A node takes 100 calls at a time. The rest is for the subscription. */
 const maxCalls = 90;
@@ -25,12 +23,6 @@ const maxRequestBytes = 200 << 10;
  * when the program has read them.
  */
 const maxUnreadBytes = 1 << 20;
-
-/**
- * If a call gets no response, and the socket has also been idle for this many
- * milliseconds, the socket counts as broken.
- */
-const maxIdleTime = 1_500;
 
 /**
  * The headers that a SocketRequest can express, with their valid values. A call
@@ -54,6 +46,7 @@ export type SocketEnd =
 interface Call {
   onResponse: (response: SocketResponse | ConnectError) => void;
   onFrame?: (frame: SubscribeResponse, bytes: number) => void;
+  hasFrames?: boolean;
   isCancelled?: boolean;
 }
 
@@ -81,13 +74,17 @@ export class Socket {
   #lastMessageTime = 0;
   #isReleased = false;
   #ended = new AbortController();
-  #handshakeTimer = setTimeout(() => this.#end("notOpened"), handshakeTimeout);
+  #handshakeTimer: ReturnType<typeof setTimeout>;
   #endHandshake = () => {};
   #handshake = new Promise<void>((resolve) => (this.#endHandshake = resolve));
 
-  /** onEnd is called once, and never by the constructor. */
-  constructor(baseUrl: string, onEnd: (end: SocketEnd) => void) {
+  /**
+   * The socket gives up its handshake after handshakeTimeout milliseconds. onEnd
+   * is called once, and never by the constructor.
+   */
+  constructor(baseUrl: string, handshakeTimeout: number, onEnd: (end: SocketEnd) => void) {
     this.#onEnd = onEnd;
+    this.#handshakeTimer = setTimeout(() => this.#end("notOpened"), handshakeTimeout);
     const fail = () => this.#end(this.state === "open" ? "broken" : "notOpened");
     try {
       this.#ws = new WebSocket(`${baseUrl.replace(/^http/, "ws")}/socket`, "raftchat.v1");
@@ -99,6 +96,7 @@ export class Socket {
     this.#ws.binaryType = "arraybuffer";
     const open = () => {
       if (this.state === "opening") this.state = "open";
+      this.#lastMessageTime = Date.now();
       clearTimeout(this.#handshakeTimer);
       this.#endHandshake();
     };
@@ -119,7 +117,7 @@ export class Socket {
    * handshake has taken ms milliseconds.
    */
   async waitUntilOpen(ms: number, signal: AbortSignal): Promise<boolean> {
-    const rest = this.startTime + ms - Date.now();
+    const rest = Math.min(this.startTime + ms - Date.now(), maxPatience);
     if (this.state === "opening" && rest > 0) await Promise.race([this.#handshake, sleep(rest, signal)]);
     return this.state === "open";
   }
@@ -143,7 +141,7 @@ export class Socket {
   async call<I extends DescMessage, O extends DescMessage>(
     method: DescMethodUnary<I, O>,
     request: MessageShape<I>,
-    { headers, signal, watchdog }: Attempt,
+    { headers, signal }: Attempt,
   ): Promise<UnaryResponse<I, O>> {
     throwIfAborted(signal);
 
@@ -152,12 +150,11 @@ export class Socket {
     const responded = new Promise<SocketResponse | ConnectError>((onResponse) => {
       id = this.#start(path, toBinary(method.input, request), headers, { onResponse });
     });
-    const response = await untilAborted(responded, signal).finally(() => this.#cancel(id, watchdog));
+    const response = await untilAborted(responded, signal).finally(() => this.#cancel(id));
     if (response instanceof ConnectError || response.kind.case !== "response") throw toError(response);
 
     const header = new Headers({ "Chat-Index": String(response.index) });
-    const message = fromBinary(method.output, response.kind.value);
-    return { stream: false, service: method.parent, method, header, message, trailer: new Headers() };
+    return toResponse(method, fromBinary(method.output, response.kind.value), header);
   }
 
   /**
@@ -181,6 +178,7 @@ export class Socket {
       },
       onFrame: (frame, bytes) => {
         if (unreadBytes > maxUnreadBytes) return this.#cancel(id);
+        call.hasFrames = true;
         unread.push({ frame, bytes });
         unreadBytes += bytes;
         watchdog.markProgress();
@@ -237,7 +235,11 @@ export class Socket {
     return id;
   }
 
-  /** #cancel does nothing if the call has its response. */
+  /**
+   * #cancel does nothing if the call has its response. watchdog is that of a
+   * subscription, because only its heartbeats can tell a silent node from a slow
+   * one. A call that times out never ends the socket.
+   */
   #cancel(id: number, watchdog?: Watchdog) {
     const call = this.#calls.get(id);
     if (!call || call.isCancelled) return;
@@ -245,7 +247,8 @@ export class Socket {
     call.isCancelled = true;
     this.#send({ id, cancel: true }); // an overloaded node then skips the call
 
-    const isBroken = watchdog?.timedOut && Date.now() - this.#lastMessageTime >= maxIdleTime;
+    const silence = Date.now() - this.#lastMessageTime;
+    const isBroken = watchdog?.timedOut && silence >= (call.hasFrames ? minTimeout : heartbeatInterval);
     if (isBroken) this.#end("broken");
     else if (this.#isReleased) this.release();
   }
@@ -289,6 +292,15 @@ export class Socket {
     this.#calls.clear();
     this.#onEnd(end);
   }
+}
+
+/** toResponse returns the response of a unary call. */
+export function toResponse<I extends DescMessage, O extends DescMessage>(
+  method: DescMethodUnary<I, O>,
+  message: MessageShape<O>,
+  header: Headers,
+): UnaryResponse<I, O> {
+  return { stream: false, service: method.parent, method, header, message, trailer: new Headers() };
 }
 
 const cutOff = () => new ConnectError("the connection was cut off", Code.Unavailable);

@@ -2,20 +2,23 @@ import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { Endpoint } from "./endpoints.ts";
 import { Streak, toFailure } from "../base/errors.ts";
 import type { SubscribeRequestSchema, SubscribeResponse } from "../../gen/raftchat/v1/event_pb.ts";
-import { handshakeTimeout, Socket, type SocketEnd } from "./socket.ts";
+import { Socket, type SocketEnd } from "./socket.ts";
 import { readStream } from "./stream.ts";
 import type { Attempt } from "./watchdog.ts";
 
 // All times are in milliseconds.
 
+/** The least time after which the client gives up the handshake of a socket. */
+const handshakeTimeout = 10_000;
+
 /**
- * Some proxies never respond to the handshake of a socket. So after this time,
- * the stream starts over HTTP while the handshake continues. If sockets have
- * worked before, a slow handshake rather means that many clients are returning
- * to the node, which a second connection would only burden. The stream then
- * waits.
+ * Some proxies, and the fetch of React Native, hold a response back until it is
+ * complete, so the frames of an endless stream never arrive. After an HTTP
+ * stream without any frame, the client therefore asks the node to end the next
+ * one after this time. The client continues to poll in this way as long as the
+ * frames arrive only at the end of a stream.
  */
-const firstHandshakeTime = 1_000;
+const pollTime = 1_000;
 
 /**
  * The time for which the client avoids sockets after a fault. It doubles with
@@ -53,6 +56,7 @@ export class StreamSource {
   #backoffs = 0; // since the last healthy socket
   #backoffEnd = 0; // as in Date.now
   #rejected = new Streak();
+  #polls = !("body" in (globalThis.Response?.prototype ?? {})); // see pollTime
 
   constructor(readonly useSockets: boolean) {}
 
@@ -67,25 +71,54 @@ export class StreamSource {
    * attempt immediately, for example because a socket has become available.
    */
   async *read(endpoint: Endpoint, request: Request, attempt: Attempt): AsyncGenerator<SubscribeResponse> {
-    let socket = this.#connect(endpoint);
+    const { timeout } = attempt.watchdog;
+    let socket = this.#connect(endpoint, timeout);
     let needsHttp = false;
-    const waitTime = this.#hasWorked ? handshakeTimeout : firstHandshakeTime;
+
+    // Some proxies never respond to a handshake, so the stream starts over HTTP
+    // while the handshake continues. But if sockets have worked before, the node
+    // is rather slow, and a second connection would only burden it.
+    const waitTime = this.#hasWorked ? Infinity : timeout / 2;
     if (await socket?.waitUntilOpen(waitTime, attempt.signal)) {
       attempt.watchdog.resume();
       needsHttp = yield* this.#readSocket(socket!, endpoint, request, attempt);
       if (!needsHttp) return;
     }
 
-    attempt.watchdog.resume();
-    for await (const frame of readStream(endpoint.baseUrl, request, attempt)) {
+    for await (const frame of this.#readHttp(endpoint, request, attempt)) {
       this.#rejected.update(false);
       if (needsHttp || socket?.state === "ended") this.#backOff();
       needsHttp = false;
       yield frame;
 
       // Heartbeats bring the loop here every few seconds.
-      socket = this.#connect(endpoint);
+      socket = this.#connect(endpoint, timeout);
       if (socket?.state === "open") return;
+    }
+  }
+
+  /** #readHttp returns at the end of a poll. */
+  async *#readHttp({ baseUrl }: Endpoint, request: Request, attempt: Attempt): AsyncGenerator<SubscribeResponse> {
+    const { headers, watchdog } = attempt;
+    if (this.#polls) headers.set("Connect-Timeout-Ms", String(pollTime));
+    watchdog.resume(this.#polls ? pollTime : 0);
+
+    const start = Date.now();
+    let firstFrameTime = 0;
+    try {
+      for await (const frame of readStream(baseUrl, request, attempt)) {
+        firstFrameTime ||= Date.now();
+        yield frame;
+      }
+    } catch (err) {
+      if (watchdog.timedOut && !firstFrameTime) this.#polls = true;
+      if (watchdog.timedOut || toFailure(err).error.reason !== "DEADLINE_EXCEEDED") throw err;
+
+      // The node has ended a poll, or a stream that it cannot flush. A slow node
+      // also sends its frames late, but not together with the end.
+      const isLate = firstFrameTime - start > 0.9 * pollTime;
+      this.#polls = isLate && watchdog.waitTime < pollTime / 2;
+      if (!firstFrameTime) throw err;
     }
   }
 
@@ -129,14 +162,14 @@ export class StreamSource {
   }
 
   /** #connect returns a socket, which may still be opening, or none. */
-  #connect(endpoint: Endpoint): Socket | undefined {
+  #connect(endpoint: Endpoint, timeout: number): Socket | undefined {
     if (!this.useSockets || !globalThis.WebSocket || this.#isBackingOff) return undefined;
 
     const old = this.#sockets.get(endpoint);
     if (old?.isReusable) return old;
     old?.release();
 
-    const socket = new Socket(endpoint.baseUrl, (end) => {
+    const socket = new Socket(endpoint.baseUrl, Math.max(timeout, handshakeTimeout), (end) => {
       endpoint.sockets.delete(socket);
       if (this.#sockets.get(endpoint) === socket) this.#recordEnd(end);
     });

@@ -3,33 +3,11 @@ import type { SubscribeResponse } from "../../gen/raftchat/v1/event_pb.ts";
 import type { Endpoint } from "./endpoints.ts";
 import { ChatError, maxDeniedTime, retryable, Streak, toFailure } from "../base/errors.ts";
 import { AttemptTokens, type TokenSource } from "./renewal.ts";
+import { maxSilence, minTimeout } from "./retrypolicy.ts";
 import type { SignalRequest } from "../base/signals.ts";
-import { onReturn } from "../base/sleep.ts";
 import { StreamSource } from "./streamsource.ts";
-import { responseTimeout, maxResponseTimeout, type FailoverTransport } from "./transport.ts";
+import type { FailoverTransport } from "./transport.ts";
 import { Watchdog } from "./watchdog.ts";
-
-/**
- * A node sends a heartbeat every 5 seconds. If a stream is idle for more than
- * this many milliseconds, the subscription continues on another node.
- */
-export const heartbeatTimeout = 7_000;
-
-/**
- * Some proxies, and the fetch of React Native, hold a response back until it is
- * complete, so the frames of an endless stream never arrive. After a stream
- * without any frame, the client therefore asks the node to end the next stream
- * over HTTP after this many milliseconds. The client continues to poll in this
- * way as long as the frames arrive only at the end of a stream.
- */
-const pollTime = 1_000;
-
-/**
- * After a suspension of the page, the stream has most likely failed. When the
- * page returns, a stream ends immediately if it has been idle for this many
- * milliseconds.
- */
-const returnTimeout = 6_000;
 
 /**
  * The milliseconds for which a subscription keeps trying while all nodes reject
@@ -96,9 +74,6 @@ async function* readStreams(
 ): AsyncGenerator<SubscribeResponse> {
   let cursor = o.cursor ?? "";
   let accepted = !!o.wasAccepted; // by any node
-  // This is the time that the next stream has for its first frame.
-  let timeout = responseTimeout;
-  let polls = !("body" in (globalThis.Response?.prototype ?? {})); // see pollTime
   // This is the node that has ended the last working stream with NO_LEADER,
   // until the client tries that node again.
   let leaderless: Endpoint | undefined;
@@ -119,30 +94,31 @@ async function* readStreams(
 
     const endpoint = t.endpoints.pick();
     if (endpoint === leaderless) leaderless = undefined;
-    const watchdog = new Watchdog(timeout + (polls ? pollTime : 0), t.fetch, o.onProgress);
-    onReturn(() => watchdog.cancelAfter(returnTimeout), watchdog.signal);
+    const watchdog = new Watchdog(minTimeout, t.fetch, o.onProgress);
+    t.endpoints.applyPolicy(endpoint, watchdog);
     endpoint.watchdogs.add(watchdog);
 
     const { fields, changed } = o.request;
-    const headers = t.session.headers(token, polls ? { "Connect-Timeout-Ms": String(pollTime) } : undefined);
-    let firstFrameTime = 0;
+    const headers = t.session.headers(token);
+    let hasFrames = false;
     let cause: unknown;
     try {
       const attempt = { headers, signal: anySignal(o.signal, watchdog.signal, changed), watchdog };
       for await (const frame of source.read(endpoint, { cursor, ...fields }, attempt)) {
+        if (!hasFrames) t.endpoints.policy.recordResponse(watchdog.waitTime);
+        t.endpoints.policy.recordSuccess(hasFrames); // Without a leader, a node soon ends a stream.
         t.endpoints.markWorking(endpoint);
         t.session.updateFromFrame(frame);
         accepted = true;
         leaderless = undefined;
-        timeout = responseTimeout;
         limited.update(false);
         tokens?.markAccepted();
 
         cursor = frame.cursor;
-        if (!firstFrameTime || frame.signals.length) o.request.deliver(frame.signals, !firstFrameTime);
-        firstFrameTime ||= Date.now();
+        if (!hasFrames || frame.signals.length) o.request.deliver(frame.signals, !hasFrames);
+        hasFrames = true;
 
-        watchdog.timeout = heartbeatTimeout;
+        watchdog.timeout = maxSilence;
         watchdog.pause();
         yield frame;
         watchdog.resume();
@@ -157,16 +133,7 @@ async function* readStreams(
       const { error, errorClass } = failure;
       cause = watchdog.timedOut ? new ChatError("NO_LEADER", `${endpoint.baseUrl} has not responded`) : error;
       if (tokens?.markFailed(failure)) continue;
-      if (firstFrameTime && error.reason === "STREAM_EXPIRED") continue;
-
-      // A node that cannot flush its response ends the stream by itself.
-      const isEndedByNode = error.reason === "DEADLINE_EXCEEDED" && !watchdog.timedOut;
-      if (isEndedByNode && (polls || firstFrameTime)) {
-        // Polling continues if the frames have arrived only at the end. It also
-        // stops if no frame has arrived, because the node needs more time.
-        polls = firstFrameTime - watchdog.startTime > 0.9 * pollTime;
-        if (firstFrameTime) continue;
-      }
+      if (hasFrames && error.reason === "STREAM_EXPIRED") continue;
 
       // After a failure, a node may count the former streams of the session
       // until it notices their broken connections. So LIMIT can be temporary.
@@ -182,12 +149,9 @@ async function* readStreams(
         if (deniedTime >= maxDeniedTime) throw error;
       }
 
-      if (firstFrameTime && error.reason === "NO_LEADER") leaderless = endpoint;
-      if (!firstFrameTime && watchdog.timedOut) {
-        timeout = Math.min(2 * timeout, maxResponseTimeout);
-        polls = true;
-      }
-      t.endpoints.markFailed(endpoint, errorClass === "notDone", watchdog);
+      if (hasFrames && error.reason === "NO_LEADER") leaderless = endpoint;
+      if (!hasFrames) t.endpoints.learnFromFailure(watchdog, failure);
+      t.endpoints.markFailed(endpoint, watchdog, failure);
     } finally {
       endpoint.watchdogs.delete(watchdog);
       watchdog.stop();
@@ -197,10 +161,10 @@ async function* readStreams(
     // while it tries each other node once.
     if (!leaderless) o.onLost(cause);
     // The failed node may be due again after the backoff below.
-    if (leaderless || firstFrameTime) t.endpoints.moveToBack(endpoint);
+    if (leaderless || hasFrames) t.endpoints.moveToBack(endpoint);
 
     const spread = globalThis.document?.hidden && fields.away ? hiddenReconnectSpread : reconnectSpread;
-    const delay = 20 + (firstFrameTime ? Math.random() * spread : 0);
+    const delay = 20 + (hasFrames ? Math.random() * spread : 0);
     await t.endpoints.waitForRetry(o.signal, delay).catch(() => {}); // aborted
   }
 }

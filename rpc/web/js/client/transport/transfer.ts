@@ -9,7 +9,8 @@ import { ChatError } from "../base/errors.ts";
 import { AttachmentSchema, type Attachment } from "../../gen/raftchat/v1/message_pb.ts";
 import { isOtherURL, redirectError } from "./redirect.ts";
 import { statusError, toError } from "./stream.ts";
-import { stallTimeout, type FailoverTransport } from "./transport.ts";
+import { Retries, stallTimeout } from "./retries.ts";
+import type { FailoverTransport } from "./transport.ts";
 import type { Attempt } from "./watchdog.ts";
 
 /** TransferOptions configures an upload or a download. */
@@ -47,8 +48,8 @@ const partBytes = 64 << 10;
 /** upload sends a file to one node after another, until one has stored it. */
 export function upload(t: FailoverTransport, file: Content, query: string, o: TransferOptions): Promise<Attachment> {
   const transfer = { position: 0 };
-  const call = { signal: o.signal, timeout: stallTimeout, transfer, changesState: true, isHarmless: true };
-  return t.tryNodes(call, async ({ baseUrl }, attempt) => {
+  const call = { signal: o.signal, ownTimeout: stallTimeout, transfer, changesState: true, isHarmless: true };
+  return new Retries(call, t).tryNodes(async ({ baseUrl }, attempt) => {
     await checkReadable(file);
 
     const { watchdog } = attempt;
@@ -164,7 +165,8 @@ export async function download(
   const path = `files/${encodeURIComponent(uri.slice(storedFilePrefix.length))}`;
   const transfer = { position: 0 };
   const hash = sha256.create(); // crypto.subtle cannot hash a stream
-  return t.tryNodes({ signal: o.signal, timeout: stallTimeout, transfer }, async ({ baseUrl }, attempt) => {
+  const call = { signal: o.signal, ownTimeout: stallTimeout, transfer };
+  return new Retries(call, t).tryNodes(async ({ baseUrl }, attempt) => {
     const { headers, signal, watchdog } = attempt;
     // The range has one byte that has arrived already, so it is never empty.
     if (transfer.position) headers.set("Range", `bytes=${transfer.position - 1}-`);

@@ -24,7 +24,14 @@ export class Watchdog {
   /** When the call has begun, as in Date.now. */
   readonly startTime = Date.now();
 
+  /** The result of this function limits the timeout at each check. */
+  getLimit = () => Infinity;
+
+  /** Whether the device has slept or changed its network during the call. */
+  isOutdated = false;
+
   #fetch?: typeof fetch;
+  #waitStart = Date.now();
   #call = new AbortController();
   #lastProgress = Date.now();
   #paused = false;
@@ -40,7 +47,13 @@ export class Watchdog {
     readonly onProgress?: () => void,
   ) {
     this.#fetch = fetch;
-    this.#timer = setInterval(() => this.cancelAfter(this.timeout), 250);
+    const check = () => this.cancelAfter(Math.min(this.timeout, this.getLimit()));
+    this.#timer = setInterval(check, 250);
+  }
+
+  /** The time for which the node has had the request. */
+  get waitTime(): number {
+    return Date.now() - this.#waitStart;
   }
 
   get signal(): AbortSignal {
@@ -118,10 +131,11 @@ export class Watchdog {
     this.#paused = true;
   }
 
-  /** resume starts the timeout again. */
-  resume() {
+  /** resume starts the timeout and waitTime again, after an expected delay. */
+  resume(delay = 0) {
     this.#paused = false;
-    this.#lastProgress = Date.now();
+    this.#waitStart = Date.now() + delay;
+    this.#lastProgress = this.#waitStart;
   }
 
   /** stop ends the watchdog, and aborts the call if it still runs. */

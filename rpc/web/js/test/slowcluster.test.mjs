@@ -1,0 +1,433 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
+import { Client } from "../client/api/client.ts";
+import { SubscribeResponseSchema } from "../gen/raftchat/v1/event_pb.ts";
+import { SocketRequestSchema, SocketResponseSchema } from "../gen/raftchat/v1/socket_pb.ts";
+
+/** The milliseconds that a node needs for each kind of work. */
+const costs = { socketCalls: 100, httpCalls: 200, streams: 200, polls: 200, sockets: 300 };
+const noLoad = { socketCalls: 0, httpCalls: 0, streams: 0, polls: 0, sockets: 0 };
+
+const heartbeat = create(SubscribeResponseSchema, { cursor: "c" });
+const envelope = (flags, bytes) => Uint8Array.of(flags, 0, 0, 0, bytes.length, ...bytes);
+const httpHeartbeat = envelope(0, toBinary(SubscribeResponseSchema, heartbeat));
+const endOfPoll = envelope(2, new TextEncoder().encode('{"error":{"code":"deadline_exceeded"}}'));
+
+const delay = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
+const never = () => new Promise(() => {});
+const send = (client) => client.messages.send({ text: "hello" });
+
+/**
+ * SlowNode has a limited capacity. It does one thing at a time, in the order of
+ * arrival, and also finishes work whose client has given up.
+ */
+class SlowNode {
+  openSockets = new Set();
+  #busyUntil = 0;
+  #pauseEnd = 0;
+
+  constructor(cluster) {
+    this.cluster = cluster;
+  }
+
+  get backlog() {
+    return Math.max(this.#busyUntil - Date.now(), 0);
+  }
+
+  enqueue(ms) {
+    this.#busyUntil = Date.now() + this.backlog + ms;
+  }
+
+  /** pause stops the work and the heartbeats of the node. */
+  pause(ms) {
+    this.enqueue(ms);
+    this.#pauseEnd = Date.now() + ms;
+  }
+
+  /** work waits until the node has done its backlog, and then work of a kind. */
+  async work(kind) {
+    this.cluster.load[kind]++;
+    this.enqueue(costs[kind]);
+    await delay(this.backlog);
+    await this.resumed();
+  }
+
+  /** beat calls f now and every five seconds, until f returns false. */
+  async beat(f) {
+    while (f()) {
+      await delay(5_000);
+      await this.resumed();
+    }
+  }
+
+  async resumed() {
+    if (Date.now() < this.#pauseEnd) await delay(this.#pauseEnd - Date.now());
+  }
+}
+
+/** FakeSocket is a WebSocket to a SlowNode. */
+class FakeSocket {
+  [Symbol.toStringTag] = "WebSocket";
+  readyState = 0;
+  #pending = new Set(); // IDs of requests
+  #node;
+
+  constructor(node) {
+    this.#node = node;
+    const fault = node.cluster.faults.handshake ?? node.cluster.faults.network;
+    (fault?.() ?? node.work("sockets")).then(
+      () => this.#open(),
+      () => this.onerror(),
+    );
+  }
+
+  #open() {
+    if (this.readyState !== 0) return;
+    this.readyState = 1;
+    this.#node.openSockets.add(this);
+    this.onopen();
+  }
+
+  close() {
+    this.readyState = 3;
+    this.#node.openSockets.delete(this);
+  }
+
+  async send(bytes) {
+    const { id, method, cancel } = fromBinary(SocketRequestSchema, bytes);
+    if (cancel) return this.#finish(id, { case: "failure", value: { code: 1 } });
+
+    this.#pending.add(id);
+    const isStream = method.endsWith("/Subscribe");
+    await this.#node.work(isStream ? "streams" : "socketCalls");
+    if (isStream) this.#node.beat(() => this.#respond(id, { case: "frame", value: heartbeat }));
+    else await this.#finish(id, { case: "response", value: new Uint8Array() });
+  }
+
+  async #finish(id, kind) {
+    await this.#node.resumed();
+    this.#respond(id, kind);
+    this.#pending.delete(id);
+  }
+
+  /** #respond returns false if the request has ended. */
+  #respond(id, kind) {
+    if (this.readyState !== 1 || !this.#pending.has(id) || this.#node.cluster.faults.network) return false;
+    this.onmessage({ data: toBinary(SocketResponseSchema, create(SocketResponseSchema, { id, kind })) });
+    return true;
+  }
+}
+
+/** Cluster provides SlowNodes through the global WebSocket and fetch, in fake time. */
+class Cluster {
+  load = { ...noLoad };
+  window = new EventTarget();
+
+  /**
+   * The functions network and handshake replace the response to each new
+   * connection, or to each new socket. With buffers, a proxy holds streams back.
+   */
+  faults = {};
+
+  constructor(t, size) {
+    this.t = t;
+    this.nodes = Array.from({ length: size }, () => new SlowNode(this));
+
+    t.mock.timers.enable({ apis: ["setTimeout", "setInterval", "Date"], now: 1e12 });
+    // The function of the runtime ignores the fake time.
+    this.#replace(AbortSignal, "timeout", (ms) => {
+      const timeout = new AbortController();
+      setTimeout(() => timeout.abort(), ms);
+      return timeout.signal;
+    });
+
+    let seed = 1;
+    this.#replace(Math, "random", () => {
+      seed = (seed * 48_271) % 2_147_483_647;
+      return seed / 2_147_483_647;
+    });
+
+    const nodeOf = (url) => this.nodes[/node(\d)/.exec(url)[1]];
+    this.#replace(globalThis, "fetch", (url, init) => this.#serve(nodeOf(url), url, init));
+    this.#replace(
+      globalThis,
+      "WebSocket",
+      class extends FakeSocket {
+        constructor(url) {
+          super(nodeOf(url));
+        }
+      },
+    );
+  }
+
+  #replace(object, name, value) {
+    const old = object[name];
+    object[name] = value;
+    this.t.after(() => (object[name] = old));
+  }
+
+  /** listenToWindow lets the clients receive the events of this.window. */
+  listenToWindow() {
+    this.#replace(globalThis, "addEventListener", (...args) => this.window.addEventListener(...args));
+    this.#replace(globalThis, "removeEventListener", (...args) => this.window.removeEventListener(...args));
+  }
+
+  async #serve(node, url, { headers, signal }) {
+    if (this.faults.network) return this.faults.network();
+    if (!url.endsWith("/Subscribe")) {
+      await node.work("httpCalls");
+      return new Response("", { headers: { "Content-Type": "application/proto" } });
+    }
+
+    const pollTime = Number(headers.get("Connect-Timeout-Ms"));
+    await node.work(pollTime ? "polls" : "streams");
+    if (this.faults.buffers) await (pollTime ? delay(pollTime) : never());
+
+    const start = (body) => {
+      const write = (bytes) => {
+        if (!signal.aborted) body.enqueue(bytes);
+        return !signal.aborted;
+      };
+      node.beat(() => write(httpHeartbeat));
+      if (pollTime) setTimeout(() => write(endOfPoll), this.faults.buffers ? 0 : pollTime);
+    };
+    return new Response(new ReadableStream({ start }), { headers: { "Content-Type": "application/connect+proto" } });
+  }
+
+  /** takeLoad returns what the clients have asked of the nodes since its last call. */
+  takeLoad() {
+    const { load } = this;
+    this.load = { ...noLoad };
+    return load;
+  }
+
+  /** openPage returns a client that reads events. Its field isLive follows onLive. */
+  openPage() {
+    const endpoints = this.nodes.map((_, i) => `https://node${i}.example/chat`);
+    const page = new Client({ endpoints, token: "chs_token" });
+    page.events({ onLive: (live) => (page.isLive = live) }).next(); // The nodes have no events.
+    return page;
+  }
+
+  /** openLivePage returns a live page, and the node that has its socket. */
+  async openLivePage() {
+    const page = this.openPage();
+    await this.until(() => page.isLive);
+    this.takeLoad();
+    return { page, node: this.nodes.find((n) => n.openSockets.size) };
+  }
+
+  /** until advances the time until a condition holds, and returns the milliseconds. */
+  async until(condition) {
+    const start = Date.now();
+    for (;;) {
+      await new Promise(setImmediate);
+      if (condition()) return Date.now() - start;
+      assert.ok(Date.now() - start < 300_000, `still waiting for ${condition}`);
+      this.t.mock.timers.tick(50);
+    }
+  }
+
+  async advance(ms) {
+    const end = Date.now() + ms;
+    await this.until(() => Date.now() >= end);
+  }
+
+  /** finish advances the time until a call has succeeded, and returns the milliseconds. */
+  async finish(call) {
+    let isDone = false;
+    call.catch(() => {}).then(() => (isDone = true));
+    const time = await this.until(() => isDone);
+    await call;
+    return time;
+  }
+
+  /** sendSlowly makes a send wait for a backlog at each node. */
+  async sendSlowly(page, backlog) {
+    for (const node of this.nodes) node.enqueue(backlog);
+    await this.finish(send(page));
+  }
+
+  /** signalArrives sends a signal, and reports whether it has reached a node. */
+  async signalArrives(page) {
+    this.takeLoad();
+    await this.finish(page.sendSignal({ name: "typing" }));
+    return this.takeLoad().socketCalls === 1;
+  }
+}
+
+// Three nodes can serve 30 sends a second, and the crowd usually needs 5.
+// After a fault, the retries of the crowd must not keep the nodes busy.
+for (const [fault, pause, burst] of [
+  ["pause", 10_000, 1],
+  ["burst", 0, 10],
+]) {
+  test(`the backlog drains after a ${fault}`, async (t) => {
+    const cluster = new Cluster(t, 3);
+    const pages = [];
+    while (pages.length < 20) pages.push((await cluster.openLivePage()).page);
+
+    let sent = 0;
+    let failed = 0;
+    const write = async (factor, ms) => {
+      for (const end = Date.now() + ms; Date.now() < end; await cluster.advance(200)) {
+        for (let i = 0; i < factor; i++) send(pages[sent++ % pages.length]).catch(() => failed++);
+      }
+    };
+
+    for (const node of cluster.nodes) node.pause(pause);
+    await write(burst, 10_000);
+    await write(1, 60_000);
+
+    const load = cluster.takeLoad();
+    const backlog = Math.max(...cluster.nodes.map((node) => node.backlog));
+    t.diagnostic(JSON.stringify({ sent, failed, backlog, ...load }));
+    assert.ok(backlog < 1_000, `a node has a backlog of ${backlog} ms`);
+    assert.equal(failed, 0);
+    assert.ok(pages.every((page) => page.isLive));
+    assert.ok(load.socketCalls + load.httpCalls < 2 * sent, "too many attempts");
+    assert.ok(load.httpCalls < sent, "too many calls over HTTP");
+    assert.ok(load.sockets <= 4 * pages.length, "too many sockets");
+    assert.ok(load.polls <= pages.length, "too many polls");
+  });
+}
+
+test("signals are dropped until a fast response, or for ten seconds", async (t) => {
+  const cluster = new Cluster(t, 1);
+  const { page } = await cluster.openLivePage();
+  assert.ok(await cluster.signalArrives(page));
+
+  await cluster.sendSlowly(page, 1_500);
+  assert.ok(!(await cluster.signalArrives(page)));
+  await cluster.finish(send(page));
+  assert.ok(await cluster.signalArrives(page), "after a fast response");
+
+  await cluster.sendSlowly(page, 1_500);
+  await cluster.advance(9_000);
+  assert.ok(!(await cluster.signalArrives(page)));
+  await cluster.advance(1_000);
+  assert.ok(await cluster.signalArrives(page), "after ten seconds");
+});
+
+test("a node that freezes directly after an overload is left within 8 s", async (t) => {
+  const cluster = new Cluster(t, 3);
+  const { page, node } = await cluster.openLivePage();
+  for (const backlog of [1_000, 4_000, 10_000]) await cluster.sendSlowly(page, backlog);
+  assert.deepEqual(cluster.takeLoad(), { ...noLoad, socketCalls: 3 });
+
+  node.pause(1e6);
+  const hasMoved = () => page.isLive && !node.openSockets.size;
+  const time = (await cluster.finish(send(page))) + (await cluster.until(hasMoved));
+  assert.ok(time <= 8_000, `the failover took ${time} ms`);
+});
+
+test("one slow search teaches nothing", async (t) => {
+  const cluster = new Cluster(t, 2);
+  const { page, node } = await cluster.openLivePage();
+  const search = () => {
+    node.enqueue(1_700);
+    return cluster.finish(page.messages.searchMessages({ words: "word" }));
+  };
+
+  await search();
+  assert.ok(await cluster.signalArrives(page));
+
+  await search();
+  node.pause(1e6);
+  const time = await cluster.finish(send(page));
+  assert.ok(time < 3_000, `the send took ${time} ms`);
+});
+
+test("the backoff has a cap and jitter, and a success ends it", async (t) => {
+  const cluster = new Cluster(t, 1);
+  const page = new Client({ endpoints: ["https://node0.example/chat"], token: "chs_token" });
+
+  /** backoffs returns the pauses of a send whose first attempts fail. */
+  const backoffs = async (failures) => {
+    const times = [];
+    cluster.faults.network = async () => {
+      times.push(Date.now());
+      if (times.length <= failures) throw new TypeError("connection refused");
+      return new Response("", { headers: { "Content-Type": "application/proto" } });
+    };
+    await cluster.finish(page.messages.send({ text: "hello" }, { timeoutMs: 300_000 }));
+    return times.slice(1).map((time, i) => time - times[i]);
+  };
+
+  const late = (await backoffs(40)).slice(20);
+  assert.ok(Math.min(...late) >= 2_500, `no growth: ${late}`);
+  assert.ok(Math.max(...late) <= 5_000, `no cap: ${late}`);
+  assert.ok(Math.max(...late) - Math.min(...late) > 500, `no jitter: ${late}`);
+  assert.deepEqual(await backoffs(1), [100]);
+});
+
+test("a slow node with heartbeats keeps its socket, and causes no polling", async (t) => {
+  const cluster = new Cluster(t, 3);
+  const { page, node } = await cluster.openLivePage();
+  for (let i = 0; i < 5; i++) await cluster.sendSlowly(page, 5_000);
+
+  const { sockets, streams, polls } = cluster.takeLoad();
+  assert.deepEqual({ sockets, streams, polls }, { sockets: 0, streams: 0, polls: 0 });
+  assert.equal(node.openSockets.size, 1);
+});
+
+test("the socket of a frozen node ends as soon as another node has served the call", async (t) => {
+  const cluster = new Cluster(t, 3);
+  const { page, node } = await cluster.openLivePage();
+
+  node.pause(1e6);
+  await cluster.finish(send(page));
+  assert.equal(node.openSockets.size, 0);
+
+  const time = await cluster.until(() => page.isLive);
+  assert.ok(time <= 1_200, `the next stream took ${time} ms`);
+});
+
+test("a proxy that blocks sockets and buffers streams leads to polling", async (t) => {
+  const cluster = new Cluster(t, 1);
+  cluster.faults = { handshake: () => Promise.reject(), buffers: true };
+  const page = cluster.openPage();
+  const time = await cluster.until(() => page.isLive);
+  assert.ok(time < 4_000, `the first frame took ${time} ms`);
+
+  cluster.takeLoad();
+  await cluster.advance(30_000);
+  const { streams, polls } = cluster.takeLoad();
+  assert.equal(streams, 0);
+  assert.ok(polls >= 20, `only ${polls} polls`);
+});
+
+test("a proxy that never responds to a handshake leads to HTTP", async (t) => {
+  const cluster = new Cluster(t, 1);
+  cluster.faults.handshake = never;
+  const page = cluster.openPage();
+  const time = await cluster.until(() => page.isLive);
+  assert.ok(time < 1_500, `the first frame took ${time} ms`);
+
+  await cluster.advance(30_000);
+  await cluster.finish(send(page));
+  assert.deepEqual(cluster.takeLoad(), { ...noLoad, streams: 1, httpCalls: 1 });
+});
+
+test("after a long outage, the event online reconnects at once, and with the short timeout", async (t) => {
+  const cluster = new Cluster(t, 2);
+  cluster.listenToWindow();
+  const { page } = await cluster.openLivePage();
+
+  // The network first loses packets, which raises the timeout, and is then gone.
+  cluster.faults.network = never;
+  await cluster.advance(60_000);
+  let attempts = 0;
+  cluster.faults.network = () => Promise.reject(new TypeError(`attempt ${++attempts} has failed`));
+  await cluster.until(() => attempts >= 10);
+
+  cluster.faults = {};
+  cluster.window.dispatchEvent(new Event("online"));
+  const timeToLive = await cluster.until(() => page.isLive);
+  assert.ok(timeToLive < 1_000, `the stream took ${timeToLive} ms`);
+
+  cluster.nodes.find((node) => node.openSockets.size).pause(1e6);
+  const timeToSend = await cluster.finish(send(page));
+  assert.ok(timeToSend < 3_000, `the send took ${timeToSend} ms`);
+});
