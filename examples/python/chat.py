@@ -8,6 +8,7 @@ import http.client
 import itertools
 import json
 import logging
+import random
 import secrets
 import time
 import urllib.error
@@ -16,9 +17,9 @@ import urllib.request
 
 # All times are in seconds.
 CALL_TIMEOUT = 60  # for the retries of a call
-ATTEMPT_TIMEOUT = 5  # for the response of one node
-STREAM_TIMEOUT = 7  # an idle stream has a heartbeat every five seconds
-RETRY_DELAY = 0.25  # unless the node asks for more
+MIN_TIMEOUT, MAX_TIMEOUT = 2, 30  # for the response of one node
+MAX_SILENCE = 7  # an idle stream has a heartbeat every five seconds
+MIN_BACKOFF, MAX_BACKOFF = 0.25, 5  # unless the node asks for more
 
 TEMPORARY_REASONS = {
     "NO_LEADER", "DRAINING", "CLOSED", "NODE_REMOVED", "FAULT", "UNKNOWN_OUTCOME",
@@ -60,6 +61,7 @@ class Client:
         self.urls = [url.rstrip("/") for url in urls]
         self.token = token
         self._preferred = self.urls[0]  # has served the last call
+        self._timeout = MIN_TIMEOUT  # of all calls and streams
 
     def call(self, method, **fields):
         """Calls a method, such as "raftchat.v1.MessageService/Send".
@@ -71,15 +73,16 @@ class Client:
         body = json.dumps(fields).encode()
         deadline = time.monotonic() + CALL_TIMEOUT
 
-        for url in self._cycle_urls():
+        for failures, url in enumerate(self._cycle_urls()):
             try:
-                with self._open(f"{url}/{method}", body, ATTEMPT_TIMEOUT) as response:
+                with self._open(f"{url}/{method}", body, failures) as response:
                     self._preferred = url
                     return json.load(response)
             except _RETRYABLE as error:
-                if time.monotonic() + _retry_delay(error) > deadline:
+                delay = self._retry_delay(error, failures)
+                if time.monotonic() + delay > deadline:
                     raise TimeoutError(f"{method}: {error}") from error
-                _back_off(url, error)
+                _back_off(url, error, delay)
 
     def events(self, cursor=""):
         """Yields (cursor, event) for each event after a cursor.
@@ -87,29 +90,37 @@ class Client:
         Without a cursor, the stream begins with a heartbeat at the present. The
         event of a heartbeat is empty. The stream ends only by raising Rejected.
         """
+        failures = 0  # since the last event
         for url in self._cycle_urls():
             query = urllib.parse.urlencode({"cursor": cursor})
             try:
-                with self._open(f"{url}/events?{query}", None, STREAM_TIMEOUT) as stream:
+                with self._open(f"{url}/events?{query}", None, failures) as stream:
+                    stream.fp.raw._sock.settimeout(MAX_SILENCE)  # urllib has no public way
                     for fields in _parse_events(stream):
                         if "id" in fields:
+                            failures = 0
                             cursor = fields["id"]
                             yield cursor, json.loads(fields.get("data", "{}"))
 
                 # If the cause is permanent, the next node rejects the stream.
                 raise ConnectionError("the stream has ended")
-            except _RETRYABLE as error:
-                _back_off(url, error)
-            except Rejected as error:
-                if error.reason != "LIMIT":
+            except (*_RETRYABLE, Rejected) as error:
+                # LIMIT may pass, because the node may still count broken streams.
+                if isinstance(error, Rejected) and error.reason != "LIMIT":
                     raise
-                _back_off(url, error)  # the node may still count broken streams
+                _back_off(url, error, self._retry_delay(error, failures))
+                failures += 1
 
     def _cycle_urls(self):
         first = self.urls.index(self._preferred)
         return itertools.cycle(self.urls[first:] + self.urls[:first])
 
-    def _open(self, url, body, timeout):
+    def _retry_delay(self, error, failures):
+        rounds = min(failures // len(self.urls), 10)
+        backoff = min(MIN_BACKOFF * 2**rounds, MAX_BACKOFF) * random.uniform(0.5, 1)
+        return max(backoff, getattr(error, "delay", 0) * random.uniform(1, 1.5))
+
+    def _open(self, url, body, failures):
         request = urllib.request.Request(url, body)
         if self.token:
             request.add_header("Authorization", f"Bearer {self.token}")
@@ -118,11 +129,19 @@ class Client:
             # This node may lag behind the node of the stream or of the last call.
             request.add_header("Chat-Consistency", "linearizable")
 
+        # A node may be frozen, so each gets a short attempt before any gets a long one.
+        limit = MAX_SILENCE if failures < len(self.urls) else MAX_TIMEOUT
+        start = time.monotonic()
         try:
-            return urllib.request.urlopen(request, timeout=timeout)
+            response = urllib.request.urlopen(request, timeout=min(self._timeout, limit))
+            self._timeout = max(self._timeout / 2, MIN_TIMEOUT)
+            return response
         except urllib.error.HTTPError as response:
             with response:
                 raise _parse_error(response) from None
+        finally:  # the next attempt gets at least twice the time of this one
+            waited = time.monotonic() - start
+            self._timeout = min(max(self._timeout, 2 * waited), MAX_TIMEOUT)
 
 
 def operation_id():
@@ -162,10 +181,6 @@ def _parse_error(response):
     return _Temporary(f"{reason}: {message}", float(delay.rstrip("s")))
 
 
-def _back_off(url, error):
+def _back_off(url, error, delay):
     log.warning("%s: %s; trying the next node", url, error)
-    time.sleep(_retry_delay(error))
-
-
-def _retry_delay(error):
-    return max(RETRY_DELAY, getattr(error, "delay", 0))
+    time.sleep(delay)
