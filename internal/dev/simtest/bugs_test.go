@@ -51,7 +51,7 @@ func TestSimulation_FindsBugs(t *testing.T) {
 		edit("membership/membership.go", "return handoverInterval", "return updateInterval"),
 		edit("membership/membership.go", "another leader\n\tm.triggerUpdate()", "another leader"),
 	)
-	alternates := append(edit("rpc/client/endpoints.go", "if timedOut || now.Sub(start) >= steadyRetryDelay {", "if false {"),
+	alternates := append(edit("rpc/client/endpoints.go", "if timedOut || now.Sub(start) >= retry.MinBackoff {", "if false {"),
 		edit("rpc/client/endpoints.go", "return ep.isDown || ep.isSilent", "return false")...)
 	readyAfterMove := append(edit("membership/membership.go", "(isListed && m.options", "(isServer && m.options"),
 		edit("membership/membership.go", `problem == "" && m.hasMoved()`, "false")...)
