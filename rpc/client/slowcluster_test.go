@@ -355,3 +355,35 @@ func TestSlowCluster_Backoff(t *testing.T) {
 		assert.Equal(t, []time.Duration{100 * time.Millisecond}, backoffs(1), "after a success")
 	})
 }
+
+// A busy stream has no heartbeats, so its events must end an outage. Otherwise
+// the next election would begin with the longest backoff.
+func TestSlowCluster_BusyStreamEndsOutage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newFakeCluster(t)
+		n := c.startNode("n1:1")
+		const events = 60
+		noLeader := wireError(chaterr.ErrNoLeader)
+		n.subscribe = func(times int, r *chatpb.SubscribeRequest, s subscribeServer) error {
+			switch times {
+			case 1:
+				return noLeader
+			case 2:
+				for seq := 1; seq <= events; seq++ {
+					time.Sleep(time.Second)
+					must.Do(s.Send(messageFrame(seq, seq)))
+				}
+				return noLeader
+			default:
+				return sendFrames(nil, messageFrame(events+1, events+1))(times, r, s)
+			}
+		}
+		s := must.Get(c.newClient(n).Subscribe(t.Context(), SubscribeOptions{}))
+		for range events {
+			receiveSeqs(t, s, 1)
+		}
+
+		took := elapsed(func() { receiveSeqs(t, s, 1) })
+		assert.True(t, took < resumeJitter+200*time.Millisecond, "the next event took %v", took)
+	})
+}
