@@ -387,3 +387,37 @@ func TestSlowCluster_BusyStreamEndsOutage(t *testing.T) {
 		assert.True(t, took < resumeJitter+200*time.Millisecond, "the next event took %v", took)
 	})
 }
+
+// A late send stream that then fails is not a reason to stay with unary calls.
+func TestSlowCluster_LateSendStreamFails(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newFakeCluster(t)
+		n := c.startNode("n1:1")
+		streamed := &fakeNode{cluster: c}
+		n.getStatus = func(context.Context) (*chatpb.GetStatusResponse, error) { return newStatus(true, n.addr), nil }
+		var streams atomic.Int64
+		n.connect = func(s connectServer) error {
+			if streams.Add(1) > 1 {
+				return streamed.Connect(s)
+			}
+			sleepContext(s.Context(), 5*time.Second)
+			return wireError(chaterr.ErrOverloaded)
+		}
+		n.subscribe = func(_ int, _ *chatpb.SubscribeRequest, s subscribeServer) error {
+			for s.Send(messageFrame(1, 0)) == nil {
+				sleepContext(s.Context(), time.Second)
+			}
+			return nil
+		}
+		cl := c.newClient(n)
+		must.Get(cl.Subscribe(t.Context(), SubscribeOptions{})) // keeps the connection
+
+		for range 3 {
+			must.Do(trySend(t.Context(), cl))
+			time.Sleep(6 * time.Second)
+		}
+
+		streamedSends, _ := streamed.recordedCalls()
+		assert.Equal(t, 1, len(streamedSends))
+	})
+}
