@@ -95,6 +95,8 @@ class FakeSocket {
   }
 
   async send(bytes) {
+    if (this.#node.cluster.faults.swallows) return;
+
     const { id, method, cancel } = fromBinary(SocketRequestSchema, bytes);
     if (cancel) return this.#finish(id, { case: "failure", value: { code: 1 } });
 
@@ -126,7 +128,8 @@ class Cluster {
 
   /**
    * The functions network and handshake replace the response to each new
-   * connection, or to each new socket. With buffers, a proxy holds streams back.
+   * connection, or to each new socket. With buffers, a proxy holds streams back,
+   * and with swallows, it drops the messages of sockets.
    */
   faults = {};
 
@@ -431,3 +434,13 @@ test("after a long outage, the event online reconnects at once, and with the sho
   const timeToSend = await cluster.finish(send(page));
   assert.ok(timeToSend < 3_000, `the send took ${timeToSend} ms`);
 });
+
+for (const size of [1, 3]) {
+  test(`a proxy that drops the messages of sockets leads to HTTP, with ${size} endpoints`, async (t) => {
+    const cluster = new Cluster(t, size);
+    cluster.faults.swallows = true;
+    const page = cluster.openPage();
+    const time = await cluster.until(() => page.isLive);
+    assert.ok(time < 8_000, `the first frame took ${time} ms`);
+  });
+}

@@ -146,6 +146,9 @@ export class StreamSource {
       }
       return false;
     } catch (err) {
+      // A proxy may drop the messages of sockets. But if sockets have worked
+      // before, the node is rather slow.
+      if (attempt.watchdog.timedOut && !this.#hasWorked) this.#recordEnd("broken");
       if (isAccepted || attempt.signal.aborted) throw err;
 
       const { reason } = toFailure(err).error;
