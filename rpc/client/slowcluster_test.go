@@ -421,3 +421,19 @@ func TestSlowCluster_LateSendStreamFails(t *testing.T) {
 		assert.Equal(t, 1, len(streamedSends))
 	})
 }
+
+// A proxy may route the retry to the frozen node, too.
+func TestSlowCluster_FreezeBehindProxy(t *testing.T) {
+	for _, backlog := range []time.Duration{0, 1400 * time.Millisecond, 10 * time.Second} {
+		runWithStreamAndUnary(t, func(t *testing.T, c *fakeCluster) {
+			frozen, other := c.startNode("n1:1"), c.startNode("n2:1")
+			cl := dialThrough(t, c.balance(new(atomic.Int32), frozen, frozen, other))
+			must.Do(trySend(t.Context(), cl))
+			cl.endpoints.policy.RecordResponse(backlog)
+
+			c.net.Cut("client", frozen.addr)
+			took := elapsed(func() { must.Do(trySend(t.Context(), cl)) })
+			assert.True(t, took <= 15*time.Second, "after responses of %v, the send took %v", backlog, took)
+		})
+	}
+}

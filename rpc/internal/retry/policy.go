@@ -16,9 +16,13 @@ const (
 	// whose context has no deadline.
 	MaxTimeout = 30 * time.Second
 
+	// HeartbeatInterval is the time after which a node sends a heartbeat on an idle
+	// stream.
+	HeartbeatInterval = 5 * time.Second
+
 	// MaxSilence is the silence after which the client leaves a working node,
-	// however slow the cluster is. An idle stream has a heartbeat every 5 s.
-	MaxSilence = 5*time.Second + MinTimeout
+	// however slow the cluster is.
+	MaxSilence = HeartbeatInterval + MinTimeout
 
 	// MaxPatience limits the timeout that a client learns, and the silence of a
 	// node that has already timed out. It is below the time that guarantees.md

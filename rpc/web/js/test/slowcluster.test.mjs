@@ -444,3 +444,19 @@ for (const size of [1, 3]) {
     assert.ok(time < 8_000, `the first frame took ${time} ms`);
   });
 }
+
+for (const backlog of [0, 1_300, 5_000]) {
+  test(`a proxy may route a retry to the frozen node, after responses of ${backlog} ms`, async (t) => {
+    const cluster = new Cluster(t, 1);
+    const client = new Client({ endpoints: ["https://node0.example/chat"], token: "chs_token" });
+    for (const part of [0.1, 0.4, 1]) await cluster.sendSlowly(client, part * backlog);
+
+    let attempts = 0;
+    cluster.faults.network = () => {
+      if (++attempts === 2) cluster.faults = {};
+      return never();
+    };
+    const time = await cluster.finish(send(client));
+    assert.ok(time <= 15_000, `the send took ${time} ms`);
+  });
+}

@@ -43,6 +43,9 @@ export class EndpointList {
   readonly policy = new RetryPolicy();
   #endpoints: Endpoint[] = [];
 
+  /** When a node behind the only endpoint last seemed to freeze, as in Date.now. */
+  #frozenAt = -Infinity;
+
   constructor(baseUrls: string[]) {
     // A random order distributes the clients over the nodes, and the clients of
     // a failed node over the other nodes.
@@ -92,7 +95,10 @@ export class EndpointList {
 
   /** applyPolicy gives an attempt at a node the time that the policy allows. */
   applyPolicy(e: Endpoint, watchdog: Watchdog) {
-    watchdog.timeout = Math.max(watchdog.timeout, this.policy.timeout);
+    // A proxy may route the retry to the frozen node again, and the failover must
+    // not take longer than maxPatience then.
+    const limit = Math.abs(Date.now() - this.#frozenAt) < maxSilence ? maxSilence : Infinity;
+    watchdog.timeout = Math.max(watchdog.timeout, Math.min(this.policy.timeout, limit));
 
     // A node can die directly after an overload, so only a sign of life earns it
     // a long timeout. A node that was silent is tried only if no better one is left.
@@ -134,6 +140,8 @@ export class EndpointList {
    */
   markFailed(e: Endpoint, { startTime, timedOut }: Watchdog, { errorClass }: Failure) {
     const now = Date.now();
+    const hasFrozen = timedOut && !e.isSilent && now - e.lastHeard >= heartbeatInterval;
+    if (hasFrozen && this.#endpoints.length === 1) this.#frozenAt = now;
     e.isSilent = timedOut;
 
     // The backoff of one node can end while a call waits for another node. So
