@@ -460,3 +460,17 @@ for (const backlog of [0, 1_300, 5_000]) {
     assert.ok(time <= 15_000, `the send took ${time} ms`);
   });
 }
+
+test("a caller that aborts each call early still leaves a frozen node", async (t) => {
+  const cluster = new Cluster(t, 2);
+  const endpoints = cluster.nodes.map((_, i) => `https://node${i}.example/chat`);
+  const client = new Client({ endpoints, token: "chs_token" });
+  for (const backlog of [1_000, 4_000]) await cluster.sendSlowly(client, backlog);
+  const sendBriefly = () => client.messages.send({ text: "hello" }, { signal: AbortSignal.timeout(3_000) });
+
+  const first = sendBriefly();
+  await cluster.advance(50);
+  cluster.nodes.find((node) => node.backlog).pause(1e6);
+  await assert.rejects(cluster.finish(first));
+  await cluster.finish(sendBriefly());
+});

@@ -124,6 +124,10 @@ export class Retries {
         this.#recordSuccess(endpoint, watchdog);
         return result;
       } catch (err) {
+        // A program that gives up before the timeout would stay with a frozen
+        // node, unless a stream notices the silence.
+        const hasGivenUp = signal?.aborted && watchdog.waitTime >= minTimeout;
+        if (hasGivenUp && !endpoint.watchdogs.size) this.#endpoints.moveToBack(endpoint);
         throwIfAborted(signal);
         if (err instanceof ChatError) throw err;
         failure = toFailure(err);
