@@ -437,3 +437,18 @@ func TestSlowCluster_FreezeBehindProxy(t *testing.T) {
 		})
 	}
 }
+
+// The client leaves one slow node of three, and forgets its slowness.
+func TestSlowCluster_OneSlowNode(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		nodes := startSlowNodes(t, 3)
+		cl := nodes.subscribeClient(0)
+		nodes[0].sendSlowly(cl, time.Minute)
+		must.Do(trySend(t.Context(), cl))
+		assert.True(t, nodes[1].signalArrives(cl))
+
+		nodes[1].pause(time.Hour)
+		took := elapsed(func() { must.Do(trySend(t.Context(), cl)) })
+		assert.True(t, took < 3*time.Second, "the send took %v", took)
+	})
+}

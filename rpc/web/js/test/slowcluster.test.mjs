@@ -474,3 +474,16 @@ test("a caller that aborts each call early still leaves a frozen node", async (t
   await assert.rejects(cluster.finish(first));
   await cluster.finish(sendBriefly());
 });
+
+test("a page leaves one slow node of three, and forgets its slowness", async (t) => {
+  const cluster = new Cluster(t, 3);
+  const { page, node } = await cluster.openLivePage();
+  node.enqueue(60_000);
+  await cluster.finish(send(page));
+  await cluster.advance(2_000);
+  assert.ok(await cluster.signalArrives(page));
+
+  cluster.nodes.find((n) => n.openSockets.size).pause(1e6);
+  const time = await cluster.finish(send(page));
+  assert.ok(time < 3_000, `the send took ${time} ms`);
+});
