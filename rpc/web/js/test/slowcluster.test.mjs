@@ -375,6 +375,15 @@ test("a slow node with heartbeats keeps its socket, and causes no polling", asyn
   assert.equal(node.openSockets.size, 1);
 });
 
+test("behind a proxy, a call returns to its socket after one attempt over HTTP", async (t) => {
+  const cluster = new Cluster(t, 1);
+  const { page } = await cluster.openLivePage();
+  await cluster.sendSlowly(page, 10_000);
+
+  const { socketCalls, httpCalls } = cluster.takeLoad();
+  assert.deepEqual({ socketCalls, httpCalls }, { socketCalls: 2, httpCalls: 1 });
+});
+
 test("the socket of a frozen node ends as soon as another node has served the call", async (t) => {
   const cluster = new Cluster(t, 3);
   const { page, node } = await cluster.openLivePage();

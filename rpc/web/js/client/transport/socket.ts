@@ -129,6 +129,11 @@ export class Socket {
     if ([...this.#calls.values()].every((call) => call.isCancelled)) this.#end("closed");
   }
 
+  /** Whether the node has responded to all cancellations. */
+  get isResponsive(): boolean {
+    return ![...this.#calls.values()].some((call) => call.isCancelled);
+  }
+
   /** accepts reports whether the socket can make a call now. */
   accepts(method: DescMethodUnary, requestBytes: number, headers: Headers): boolean {
     let fits = headers.has("Authorization") && requestBytes <= maxRequestBytes;

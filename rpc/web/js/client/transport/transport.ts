@@ -18,9 +18,9 @@ import { hasCredentials, tlsRequired } from "../base/plaintext.ts";
 import { errDropped, Retries, type Call, type Run } from "./retries.ts";
 import { minTimeout } from "./retrypolicy.ts";
 import type { Session } from "./session.ts";
-import { toResponse } from "./socket.ts";
+import { toResponse, type Socket } from "./socket.ts";
 import { Visibility } from "../base/visibility.ts";
-import type { Attempt } from "./watchdog.ts";
+import type { Attempt, Watchdog } from "./watchdog.ts";
 
 /** For Diagnose, the node waits for servers that do not respond. */
 const diagnoseTimeout = 10_000;
@@ -172,11 +172,16 @@ export class FailoverTransport implements Transport {
     request: MessageShape<I>,
     size: number,
   ): Promise<UnaryResponse<I, O>> {
+    let last: { socket?: Socket; watchdog: Watchdog } | undefined; // attempt
     const run: Run<UnaryResponse<I, O>> = async (endpoint, attempt, isAfterTimeout) => {
       // Only HTTP reaches another node behind a proxy, and shows the progress of
-      // a large response on a slow link.
-      const sockets = isAfterTimeout ? [] : [...endpoint.sockets];
+      // a large response on a slow link. So HTTP follows a timeout on a socket. If
+      // that fails too, the cluster is slow, and a working socket costs it less.
+      const justTimedOut = last?.watchdog.timedOut ? last.socket : undefined;
+      const sockets = [...endpoint.sockets].filter((s) => s !== justTimedOut && (!isAfterTimeout || s.isResponsive));
       const socket = sockets.find((s) => s.accepts(method, size, attempt.headers));
+      last = { socket, watchdog: attempt.watchdog };
+
       const overSocket = await socket?.call(method, request, attempt).catch((err) => {
         if (toFailure(err).error.reason !== "HTTP_REQUIRED") throw err; // This socket accepts no more calls.
       });
