@@ -123,7 +123,7 @@ func (b *busy) arrive(ctx context.Context) {
 		}
 
 		s.leave()
-		if harness.Sleep(ctx, maxRetryDelay) != nil {
+		if harness.Sleep(ctx, maxBackoff) != nil {
 			return
 		}
 	}

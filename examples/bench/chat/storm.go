@@ -18,11 +18,12 @@ import (
 	"example.com/chat/rpc/chatpb"
 )
 
-// These are the times of client.js, from endpoints.ts, socket.ts,
-// subscription.ts and transport.ts. The users of all protocols have them.
+// These are the times of client.js, from retrypolicy.ts, streamsource.ts and
+// subscription.ts. The users of all protocols have them.
 const (
-	minRetryDelay, maxRetryDelay        = 20 * time.Millisecond, 5 * time.Second
-	responseTimeout, maxResponseTimeout = 2 * time.Second, 10 * time.Second
+	minRetryDelay                       = 20 * time.Millisecond
+	minBackoff, maxBackoff              = 100 * time.Millisecond, 5 * time.Second
+	responseTimeout, maxResponseTimeout = 2 * time.Second, 14 * time.Second
 	reconnectSpread                     = 500 * time.Millisecond
 	handshakeTimeout                    = 10 * time.Second
 )
@@ -160,14 +161,14 @@ func discardFrames(next frameReader) (err error) {
 
 // endpoint is what a client knows about a node.
 type endpoint struct {
-	node, failures int
-	retryAt        time.Time
+	node    int
+	retryAt time.Time
 }
 
-func (e *endpoint) markFailed() {
-	e.failures++
-	backoff := min(50*time.Millisecond<<min(e.failures, 10), maxRetryDelay)
-	e.retryAt = time.Now().Add(backoff*3/4 + rand.N(backoff/2))
+// markFailed begins a backoff, which grows with the age of the outage.
+func (e *endpoint) markFailed(outage time.Duration) {
+	growth := min(outage/2, maxBackoff-minBackoff)
+	e.retryAt = time.Now().Add(minBackoff + growth - rand.N(growth/2+1))
 }
 
 // resume tries the nodes as client.js does, including the dead node, until a
@@ -179,7 +180,7 @@ func (s *storm) resume(ctx context.Context, user int, cursor string) (next frame
 	for _, node := range rand.Perm(len(s.Addrs)) {
 		e := &endpoint{node: node}
 		if node == s.node {
-			e.markFailed()
+			e.markFailed(0)
 		}
 		endpoints = append(endpoints, e)
 	}
@@ -205,7 +206,7 @@ func (s *storm) resume(ctx context.Context, user int, cursor string) (next frame
 			s.rejected.Add(1)
 			s.firstRejection.Do(func() { s.PrintLine("%s, first rejection: %v", s.System.Title, err) })
 		}
-		e.markFailed()
+		e.markFailed(time.Since(*s.killed.Load()))
 	}
 	return nil, fmt.Errorf("a user has not resumed within %v: %w", stormTimeout, err)
 }
