@@ -167,9 +167,12 @@ func (g *goClients) connect(ctx context.Context, user int, texts <-chan string) 
 	}()
 }
 
+// dial connects from another address than the nodes do, as a client on another
+// machine does. With Serve, the tunnels would otherwise wait behind the crowd.
 func (g *goClients) dial(ctx context.Context, addr string) (net.Conn, error) {
 	g.dials.Add(1)
-	return new(net.Dialer).DialContext(ctx, "tcp", addr)
+	dialer := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 2)}}
+	return dialer.DialContext(ctx, "tcp", addr)
 }
 
 // GetRequestMetadata counts the RPCs that reach a connection.
