@@ -27,6 +27,7 @@ import (
 
 	"example.com/chat/fsm"
 	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/base/connlimit"
 	"example.com/chat/internal/base/metrics"
 	"example.com/chat/internal/base/wait"
 	"example.com/chat/internal/peer"
@@ -73,7 +74,7 @@ type Options struct {
 	CheckAuthenticator func() error
 
 	// Web configures the HTTP routes. The Server sets Register, Ready, Tunnel
-	// and HasHostKey. WebAdmin adds the services for operators.
+	// and HasHostKey, and Queue if it is nil. WebAdmin adds the services for operators.
 	Web      web.Options
 	WebAdmin bool
 
@@ -138,7 +139,11 @@ func NewServer(o Options) *Server {
 		Logger:    o.Logger.Named("signals"),
 	})
 
+	if o.Web.Queue == nil {
+		o.Web.Queue = connlimit.NewQueue(m.Replica)
+	}
 	handlers := handler.New(handler.Options{
+		Queue:          o.Web.Queue,
 		Replica:        m.Replica,
 		Hub:            m.Events,
 		Signals:        exchange,

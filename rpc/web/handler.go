@@ -22,6 +22,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/proto"
 
+	"example.com/chat/internal/base/connlimit"
 	"example.com/chat/internal/base/grpcerr"
 	"example.com/chat/rpc/chatpb"
 	"example.com/chat/rpc/internal/guard"
@@ -58,11 +59,18 @@ type Options struct {
 	Page              func(*http.Request) Page
 	UnaryInterceptor  grpc.UnaryServerInterceptor
 	StreamInterceptor grpc.StreamServerInterceptor
+
+	// Queue is the node's queue for an overload. nil means one of the handler's own.
+	Queue *connlimit.Queue
 }
 
 // New returns the handler for all routes of a node. Its paths have no prefix;
 // see [Mount].
 func New(o Options) http.Handler {
+	if o.Queue == nil {
+		o.Queue = connlimit.NewQueue(nil)
+	}
+
 	turns := newCodingQueue()
 	s := &serviceMux{
 		options:        o,

@@ -23,6 +23,7 @@ import (
 
 	"example.com/chat"
 	"example.com/chat/fsm/bucket/buckettest"
+	"example.com/chat/internal/base/connlimit"
 	"example.com/chat/internal/base/testknobs"
 	"example.com/chat/internal/dev/simnet"
 	"example.com/chat/rpc/web"
@@ -35,6 +36,7 @@ type testOptions struct {
 	nodes      int                 // 1 if it is 0
 	chat       func(*chat.Options) // changes the options of a node; may be nil
 	web        chat.WebOptions
+	queue      *connlimit.Queue                // nil means that the node is not overloaded
 	middleware func(http.Handler) http.Handler // around all routes; may be nil
 	timeout    time.Duration                   // ReadTimeout and WriteTimeout of the http.Server
 	newServer  func(http.Handler) *http.Server // nil means a server that has only these timeouts
@@ -89,6 +91,7 @@ func (h *testHost) startNode(addr string, o chat.Options) {
 	t.Helper()
 	o.DataDir = t.TempDir() + "/data"
 	o.Test = testknobs.InMemory(o.DataDir)
+	o.Test.Queue = h.options.queue
 	o.Advertise = addr
 	o.Dial = h.network.Dialer(addr)
 	o.ClusterSecret = bytes.Repeat([]byte("s"), 32)

@@ -59,7 +59,7 @@ func Serve(ctx context.Context, l net.Listener, p Port) (err error) {
 	httpServer := newServer(p.newHandler())
 	httpServer.TLSConfig = p.TLS.Clone()
 	httpServer.ErrorLog = log.New(newErrorLog(p.Logger), "", 0)
-	forGRPC, forHTTP := split(connlimit.NewListener(l, connlimit.Connections()))
+	forGRPC, forHTTP := split(connlimit.NewListener(l, connlimit.Connections(), p.Options.Queue))
 
 	var servers sync.WaitGroup
 	ended := make(chan error, 2)
@@ -239,7 +239,7 @@ func limitPipelining(conn net.Conn, state http.ConnState) {
 	if t, ok := conn.(*tls.Conn); ok && t.ConnectionState().NegotiatedProtocol == "h2" {
 		return // this goroutine also writes the responses
 	}
-	connlimit.Yield(conn.RemoteAddr())
+	connlimit.Yield(conn.LocalAddr())
 }
 
 // idleConns closes the connections of a server after idleTimeout.

@@ -391,9 +391,10 @@ func (c *socket) writeAnswer(call *socketCall, data []byte) {
 // up to maxIdleDelay.
 func (c *socket) closeIfIdle() {
 	delay, isWaiting := connlimit.ReadDelay(c.conn.conn.LocalAddr())
+	isOverloaded := c.mux.options.Queue.IsOverloaded()
 
 	c.mu.Lock()
-	if isWaiting {
+	if isWaiting || (isOverloaded && len(c.calls) > 0) {
 		delay = max(delay, time.Since(c.idleTime)+time.Second) // check again then
 	}
 	left := time.Until(c.idleTime) + min(delay, maxIdleDelay)

@@ -86,9 +86,7 @@ type socketCall struct {
 	cancel  context.CancelFunc
 	index   atomic.Uint64 // of the response header
 
-	// isAbandoned is true if the client has canceled the call. The end of the
-	// socket is no such case: a page sends its last read marker while it closes.
-	isAbandoned atomic.Bool
+	isAbandoned atomic.Bool // see [httpcall.SocketCall]
 
 	// answered ends when the response is written. A client can end ctx and
 	// still leave the response unread, so the limits of package guard use
@@ -193,7 +191,7 @@ func (c *socketCall) run() {
 
 func (c *socketCall) runUnary() (answer []byte, err error) {
 	// An overloaded node may read a call together with its cancellation.
-	if c.isAbandoned.Load() {
+	if c.IsAbandoned() {
 		return nil, context.Canceled
 	}
 
@@ -289,6 +287,8 @@ func (c *socketCall) SetHeader(md metadata.MD) error {
 }
 
 func (c *socketCall) CloseConnection() { c.socket.closeAfterCalls(errGoingAway, nil) }
+
+func (c *socketCall) IsAbandoned() bool { return c.isAbandoned.Load() }
 
 func (c *socketCall) MarkAuthenticated() {
 	c.socket.mu.Lock()

@@ -115,7 +115,7 @@ func upgrade(w http.ResponseWriter, r *http.Request, slowCalls guard.SlowCalls) 
 
 	// The kernel would end the connection while a proxy has no room for more
 	// data, even if the pongs show that the client is reading.
-	connlimit.ClearUserTimeout(conn.RemoteAddr())
+	connlimit.ClearUserTimeout(conn.LocalAddr())
 	c.reader = bufio.NewReaderSize(conn, readBufferSize)
 	return c
 }

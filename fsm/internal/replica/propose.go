@@ -133,6 +133,10 @@ func traceProposals(ctx context.Context, r *Replica, proposals ...*admission.Pro
 // Pending returns the number of commands of this node that have no result yet.
 func (r *Replica) Pending() int { return r.proposals.Pending() }
 
+// Backlog returns the part of [Replica.Pending] that shows how far this node is
+// behind its clients; see [admission.Queue.Backlog].
+func (r *Replica) Backlog() int { return r.proposals.Backlog() }
+
 // SetUsageLimit makes this node as the leader reject new data of accounts that
 // store this many bytes or more, because the disks of the cluster are low.
 // [math.MaxInt64] means that there is enough space.

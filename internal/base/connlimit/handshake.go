@@ -58,14 +58,14 @@ type handshakeQueue struct {
 	// the clients. An untrusted client can pose as a node, and then has only
 	// the share of one network in that queue.
 	clients, nodes *limit.FairQueue[netip.Prefix]
-	reads          *readQueue
+	reads          *Queue
 	yield          func() // waits for one round of the scheduler
 
 	ctx  context.Context // ends with stop
 	stop func()
 }
 
-func newHandshakeQueue(processors int, reads *readQueue) *handshakeQueue {
+func newHandshakeQueue(processors int, reads *Queue) *handshakeQueue {
 	ctx, cancel := context.WithCancel(context.Background())
 	return &handshakeQueue{
 		clients: limit.NewFairQueue[netip.Prefix](processors, processors, math.MaxInt),
@@ -198,7 +198,7 @@ func (h *handshake) waitTurn() error {
 func (h *handshake) waitForReads() {
 	ctx, cancel := context.WithTimeout(h.ctx, maxWaitForReads)
 	defer cancel()
-	h.turns.reads.wait(ctx, h.network)
+	h.turns.reads.waitRead(ctx, h.network)
 }
 
 // postponeDeadlines adds the time since start to the deadlines of the

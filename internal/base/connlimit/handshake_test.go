@@ -39,7 +39,7 @@ type stormServer struct {
 
 func newStormServer(t *testing.T, delay, work time.Duration, serve func(*stormServer, net.Conn)) *stormServer {
 	s := &stormServer{t: t, net: simnet.New(delay), work: work}
-	reads := newReadQueue()
+	reads := NewQueue(nil)
 	s.listener = listener{s.net.Listen("server"), limit.NewShares[netip.Prefix](math.MaxInt), reads, newHandshakeQueue(1, reads)}
 	var conns sync.WaitGroup
 	conns.Go(func() {

@@ -41,26 +41,16 @@ var Connections = sync.OnceValue(func() *limit.Shares[netip.Prefix] {
 
 // NewListener returns a listener whose connections are subject to four limits:
 // conns bounds their number, their TLS handshakes wait in a fair queue, their
-// reads are served round-robin while the CPUs are overloaded, and the memory
+// reads wait in the queue reads while the CPUs are overloaded, and the memory
 // guard may close them. [ExemptConn] lifts these limits for one connection.
-func NewListener(l net.Listener, conns *limit.Shares[netip.Prefix]) net.Listener {
-	reads := newReadQueue()
+func NewListener(l net.Listener, conns *limit.Shares[netip.Prefix], reads *Queue) net.Listener {
 	return listener{l, conns, reads, newHandshakeQueue(runtime.GOMAXPROCS(0), reads)}
-}
-
-// NewTestListener is [NewListener] for tests in fake time, in which the CPUs are
-// never overloaded. Each turn of a read calls turn, which may sleep.
-func NewTestListener(l net.Listener, turn func()) net.Listener {
-	reads := newReadQueue()
-	reads.yield = turn
-	reads.probing = true // a probe that never returns means overload
-	return listener{l, limit.NewShares[netip.Prefix](math.MaxInt), reads, newHandshakeQueue(1, reads)}
 }
 
 type listener struct {
 	net.Listener
 	conns      *limit.Shares[netip.Prefix]
-	turns      *readQueue
+	turns      *Queue
 	handshakes *handshakeQueue
 }
 
@@ -105,62 +95,62 @@ func (l listener) Accept() (net.Conn, error) {
 }
 
 // countedConns contains the TCP connections of the process to which the limits
-// apply. A gRPC handler has no access to its connection, only to the pointer
-// that RemoteAddr has returned, so that pointer is the key.
+// apply. A handler has no access to its connection, only to the pointer that
+// LocalAddr has returned, so that pointer is the key.
 var countedConns sync.Map // from *net.TCPAddr to *countedConn
 
-// connsByLocalAddr is countedConns by the pointer that LocalAddr has returned.
-// That pointer also reaches the handlers of net/http.
-var connsByLocalAddr sync.Map
-
-// ReadDelay returns how long the newest data of a connection has waited for its
-// turn, and whether it is still waiting. The delay is 0 if the CPUs were not
-// overloaded at that read. local must be the very value that LocalAddr of the
-// connection has returned, as in the peer of a call. ReadDelay returns 0 for
-// other values.
-func ReadDelay(local net.Addr) (delay time.Duration, isWaiting bool) {
+// findConn returns the connection whose LocalAddr has returned this very value,
+// as in the peer of a call. It returns nil if the limits apply to no such
+// connection, and the functions below then do nothing.
+func findConn(local net.Addr) *countedConn {
 	key, _ := local.(*net.TCPAddr)
-	value, ok := connsByLocalAddr.Load(key)
-	if !ok {
+	value, _ := countedConns.Load(key)
+	c, _ := value.(*countedConn)
+	return c
+}
+
+// IsQueued reports whether the requests of the connection with a local address
+// wait in a [Queue] before they are read.
+func IsQueued(local net.Addr) bool { return findConn(local) != nil }
+
+// ReadDelay returns how long the newest data of the connection with a local
+// address has waited for its turn, or is still waiting. It is 0 if the CPUs were
+// not overloaded at that read.
+func ReadDelay(local net.Addr) (delay time.Duration, isWaiting bool) {
+	c := findConn(local)
+	if c == nil {
 		return 0, false
 	}
-
-	c := value.(*countedConn)
 	if since := c.waitingSince.Load(); since != nil {
 		return time.Since(*since), true
 	}
 	return time.Duration(c.readDelay.Load()), false
 }
 
-// ExemptConn lifts the limits of [NewListener] for a connection, because its
-// peer has proved that it is a node. from must be the very value that
-// RemoteAddr of the connection has returned. ExemptConn does nothing for other
-// values.
-func ExemptConn(from net.Addr) {
-	key, _ := from.(*net.TCPAddr)
-	if c, ok := countedConns.Load(key); ok {
-		c.(*countedConn).stopCounting()
+// ExemptConn lifts the limits of [NewListener] for the connection with a local
+// address, because its peer has proved that it is a node.
+func ExemptConn(local net.Addr) {
+	if c := findConn(local); c != nil {
+		c.stopCounting()
 	}
 }
 
-// ClearUserTimeout lifts [UserTimeout] for a connection whose protocol finds a
-// dead peer by itself. from is as for [ExemptConn].
-func ClearUserTimeout(from net.Addr) {
-	key, _ := from.(*net.TCPAddr)
-	if c, ok := countedConns.Load(key); ok {
-		SetUserTimeout(c.(*countedConn).Conn, 0)
+// ClearUserTimeout lifts [UserTimeout] for the connection with a local address,
+// because its protocol finds a dead peer by itself.
+func ClearUserTimeout(local net.Addr) {
+	if c := findConn(local); c != nil {
+		SetUserTimeout(c.Conn, 0)
 	}
 }
 
-// Yield makes the goroutine that reads a connection yield the CPU, and then
-// wait as it does after a read. Waiting only after reads is not enough, because
-// one read can contain hundreds of calls.
-func Yield(from net.Addr) {
+// Yield makes the goroutine that reads the connection with a local address yield
+// the CPU, and then wait as it does after a read. Waiting only after reads is not
+// enough, because one read can contain hundreds of calls.
+func Yield(local net.Addr) {
 	runtime.Gosched()
-	key, _ := from.(*net.TCPAddr)
-	if c, ok := countedConns.Load(key); ok {
-		c.(*countedConn).waitTurn()
-		c.(*countedConn).waitForMemory()
+	if c := findConn(local); c != nil {
+		c.waitTurn()
+		c.waitForMemory()
 	}
 }
 
@@ -168,7 +158,7 @@ func Yield(from net.Addr) {
 type countedConn struct {
 	net.Conn
 	network      netip.Prefix
-	turns        *readQueue
+	turns        *Queue
 	received     atomic.Int64 // bytes
 	stopCounting func()
 	uncounted    chan struct{} // closed by stopCounting
@@ -177,29 +167,21 @@ type countedConn struct {
 	readDelay    atomic.Int64              // the last such wait, in nanoseconds
 	turnLeft     int                       // bytes; only for the goroutine that reads
 
-	lastWrite   atomic.Int64 // Unix nanoseconds
-	burstWrites atomic.Int64 // of the current burst
-
 	// handshake is nil after the client's reply to the first write, and as soon
 	// as the first bytes show that the connection has no TLS.
 	handshake atomic.Pointer[handshake]
 }
 
-func newCountedConn(conn net.Conn, network netip.Prefix, turns *readQueue, removeShare func()) *countedConn {
+func newCountedConn(conn net.Conn, network netip.Prefix, turns *Queue, removeShare func()) *countedConn {
 	c := &countedConn{Conn: conn, network: network, turns: turns, uncounted: make(chan struct{})}
-	key, isTCP := conn.RemoteAddr().(*net.TCPAddr)
-	local, hasLocal := conn.LocalAddr().(*net.TCPAddr)
+	key, isTCP := conn.LocalAddr().(*net.TCPAddr)
 	c.stopCounting = sync.OnceFunc(func() {
 		countedConns.Delete(key)
-		connsByLocalAddr.Delete(local)
 		removeShare()
 		close(c.uncounted)
 	})
 	if isTCP {
 		countedConns.Store(key, c)
-	}
-	if hasLocal {
-		connsByLocalAddr.Store(local, c)
 	}
 	return c
 }
@@ -246,9 +228,15 @@ func (c *countedConn) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// turnBytes is the most data that a connection reads in one turn, beside the
-// read that has waited for that turn. It is about freeWrites small requests.
-const turnBytes = 4 << 10
+const (
+	// turnBytes is the most data that a connection reads in one turn, beside the
+	// read that has waited for that turn. It is about 32 small requests.
+	turnBytes = 4 << 10
+
+	// maxBurstGap is the longest time between two reads of a turn. It is the time
+	// for which Go lets a goroutine run.
+	maxBurstGap = 10 * time.Millisecond
+)
 
 // passRead returns when n bytes may be passed on, which a read has returned
 // after blocking for some time.
@@ -263,7 +251,7 @@ func (c *countedConn) passRead(n int, blocked time.Duration) {
 	}
 
 	c.turnLeft = 0
-	if wait.IsClosed(c.uncounted) || !c.turns.isOverloaded() {
+	if wait.IsClosed(c.uncounted) || !c.turns.IsOverloaded() {
 		c.readDelay.Store(0)
 		return
 	}
@@ -303,47 +291,20 @@ func (c *countedConn) SetWriteDeadline(t time.Time) error {
 	return c.Conn.SetWriteDeadline(t)
 }
 
-// A long burst of writes is served round-robin, too, because one read can contain
-// hundreds of HTTP requests. Other writes never wait: their work is done, and
-// they would keep the responses and events of a connection back for a whole pass
-// of the queue.
-const (
-	// freeWrites is the number of writes with which a burst begins. It exceeds the
-	// responses that an active user gets for the requests of one turn.
-	freeWrites = 32
-
-	// writesPerTurn is the number of further writes after which a connection waits
-	// for its next turn.
-	writesPerTurn = 6
-
-	// maxBurstGap is the longest time between two writes of a burst, or two reads
-	// of a turn. It is the time for which Go lets a goroutine run.
-	maxBurstGap = 10 * time.Millisecond
-)
-
+// Write never waits for a turn. Its work is done, and a wait would keep all
+// responses and events of the connection back for a whole pass of the queue.
 func (c *countedConn) Write(p []byte) (int, error) {
 	if h := c.handshake.Load(); h != nil {
 		if wasAnswered := h.isAnswered.Swap(true); !wasAnswered {
 			h.endTurn()
-			return c.Conn.Write(p)
 		}
-	}
-
-	now := time.Now().UnixNano()
-	gap := time.Duration(now - c.lastWrite.Swap(now))
-	if gap >= maxBurstGap {
-		c.burstWrites.Store(0)
-	}
-	if n := c.burstWrites.Add(1) - freeWrites; n > 0 && n%writesPerTurn == 0 {
-		c.waitTurn()
-		c.lastWrite.Store(time.Now().UnixNano()) // the wait does not end the burst
 	}
 	return c.Conn.Write(p)
 }
 
 func (c *countedConn) waitTurn() {
 	if !wait.IsClosed(c.uncounted) {
-		c.turns.wait(context.Background(), c.network)
+		c.turns.waitRead(context.Background(), c.network)
 	}
 }
 

@@ -22,7 +22,7 @@ func TestListener(t *testing.T) {
 	assert.NoError(t, err)
 	defer func() { _ = inner.Close() }() // nothing depends on it
 	conns := limit.NewShares[netip.Prefix](2)
-	l := NewListener(inner, conns)
+	l := NewListener(inner, conns, NewQueue(nil))
 	connect := func(from string) (client, server net.Conn) {
 		d := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.ParseIP(from)}}
 		client, err := d.DialContext(t.Context(), "tcp", inner.Addr().String())
@@ -50,7 +50,7 @@ func TestListener(t *testing.T) {
 	}
 	assert.Equal(t, 64<<10, option(unix.TCP_NOTSENT_LOWAT))
 	assert.Equal(t, 45_000, option(unix.TCP_USER_TIMEOUT))
-	ClearUserTimeout(other.RemoteAddr())
+	ClearUserTimeout(other.LocalAddr())
 	assert.Equal(t, 0, option(unix.TCP_USER_TIMEOUT))
 
 	for _, c := range []net.Conn{first, closed, other} {
@@ -68,7 +68,7 @@ func TestListener(t *testing.T) {
 func TestHandshake_ClientHasLeft(t *testing.T) {
 	inner, err := net.Listen("tcp", "127.0.0.1:0")
 	assert.NoError(t, err)
-	l := NewListener(inner, limit.NewShares[netip.Prefix](2))
+	l := NewListener(inner, limit.NewShares[netip.Prefix](2), NewQueue(nil))
 	defer func() { _ = l.Close() }() // nothing depends on it
 	client, dialErr := net.Dial("tcp", inner.Addr().String())
 	server, acceptErr := l.Accept()

@@ -34,7 +34,7 @@ func TestMemoryGuard(t *testing.T) {
 		var conns []*fakeConn
 		connect := func(network byte, kib int, memory float64) *fakeConn {
 			conn := &fakeConn{memory: memory}
-			counted := newCountedConn(conn, limit.NetworkOf(netip.AddrFrom4([4]byte{10, 0, 0, network})), newReadQueue(), func() {})
+			counted := newCountedConn(conn, limit.NetworkOf(netip.AddrFrom4([4]byte{10, 0, 0, network})), NewQueue(nil), func() {})
 			t.Cleanup(counted.stopCounting)
 			_, _ = counted.Read(make([]byte, kib<<10)) // cannot fail
 			conns = append(conns, conn)
@@ -52,7 +52,7 @@ func TestMemoryGuard(t *testing.T) {
 
 		node := connect(1, 9000, 0)
 		user := connect(2, 300, 0)
-		ExemptConn(node.RemoteAddr())
+		ExemptConn(node.LocalAddr())
 		check := func(name string, maxUse float64, userClosed bool) {
 			t.Helper()
 			g.check()

@@ -1,5 +1,5 @@
 // Package sysinfo finds out how much memory and how many files the process may
-// use.
+// use, and how much CPU time it has used.
 package sysinfo
 
 import (

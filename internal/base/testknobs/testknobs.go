@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"example.com/chat/internal/base/connlimit"
 	"example.com/chat/internal/base/memdisk"
 )
 
@@ -52,6 +53,10 @@ type Knobs struct {
 	// which the finding CPU_STARVED comes. A test in fake time keeps all CPUs
 	// busy, although its nodes lose no time.
 	SchedulerLatencies func() *metrics.Float64Histogram
+
+	// Queue replaces the queue in which requests wait while the CPUs are
+	// overloaded, which they never are in fake time.
+	Queue *connlimit.Queue
 
 	// Crash makes Close stop the node without a drain, and lose the state since
 	// its last flush.

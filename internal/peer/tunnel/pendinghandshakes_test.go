@@ -214,7 +214,7 @@ func TestHandshake_ExemptsConn(t *testing.T) {
 	conns := limit.NewShares[netip.Prefix](1)
 	server := grpc.NewServer()
 	start("b").Register(server)
-	go func() { _ = server.Serve(connlimit.NewListener(l, conns)) }() // ends with Stop
+	go func() { _ = server.Serve(connlimit.NewListener(l, conns, connlimit.NewQueue(nil))) }() // ends with Stop
 	defer server.Stop()
 
 	if _, err := start("a").Dial(t.Context(), Call, "b", l.Addr().String()); err != nil {

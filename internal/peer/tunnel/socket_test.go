@@ -362,7 +362,7 @@ func TestSocket_ExemptFromGuard(t *testing.T) {
 	defer b.Close()
 	defer a.Close()
 	server := httptest.NewUnstartedServer(b)
-	server.Listener = connlimit.NewListener(server.Listener, limit.NewShares[netip.Prefix](1))
+	server.Listener = connlimit.NewListener(server.Listener, limit.NewShares[netip.Prefix](1), connlimit.NewQueue(nil))
 	server.Start()
 	defer server.Close()
 

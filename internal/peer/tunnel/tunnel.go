@@ -31,6 +31,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/connectivity"
 	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/peer"
 	"google.golang.org/grpc/status"
 
 	"example.com/chat/internal/base/chaterr"
@@ -267,7 +268,9 @@ func (e *Endpoint) Tunnel(stream grpc.BidiStreamingServer[peerpb.TunnelRequest, 
 	frames.authenticated.Store(true)
 	// A node has several connections, so the limits for unauthenticated clients
 	// would close its connections first.
-	connlimit.ExemptConn(remoteAddr(c.ctx))
+	if p, ok := peer.FromContext(c.ctx); ok {
+		connlimit.ExemptConn(p.LocalAddr)
+	}
 	if socket, ok := authInfo(c.ctx).(socketInfo); ok {
 		socket.accepted.trust()
 	}

@@ -124,7 +124,7 @@ type callLimits struct {
 func (l callLimits) limitCall(ctx context.Context, info *tap.Info) (context.Context, error) {
 	from, _ := peer.FromContext(ctx) // each call has one
 	if rand.N(callsPerYield) == 0 {
-		connlimit.Yield(from.Addr)
+		connlimit.Yield(from.LocalAddr)
 	}
 
 	transport := ctx // gRPC cancels it at the end of the call

@@ -54,7 +54,7 @@ func (s *Service) ForOperators(r grpc.ServiceRegistrar) grpc.ServiceRegistrar {
 // server that authenticates its callers itself. identify returns the name and
 // the address of a caller for the audit log.
 func (s *Service) RegisterTrustedAdmin(r grpc.ServiceRegistrar, identify func(context.Context) (name, address string)) {
-	authorize := func(ctx context.Context, _ string) (context.Context, error) {
+	authorize := func(ctx context.Context, _ string, _ any) (context.Context, error) {
 		name, address := identify(ctx)
 		c := adminCaller{name: name, address: address, started: time.Now(), isTrusted: true}
 		return context.WithValue(ctx, adminCallerKey{}, c), s.waitLinearizable(ctx)
@@ -75,9 +75,9 @@ var errNoOperator = fmt.Errorf("%w: only operators may do this; ask an operator 
 // do not wait, because operators need these methods most when there is no
 // leader. But after a crash, only a host key and the credentials of the nodes
 // work without one.
-func (s *Service) authorizeOperator(ctx context.Context, method string) (context.Context, error) {
+func (s *Service) authorizeOperator(ctx context.Context, method string, _ any) (context.Context, error) {
 	if s.hostKeyOf(ctx) != 0 {
-		return s.authorizeHostKey(ctx, method)
+		return s.authorizeHostKey(ctx, method, nil)
 	}
 
 	ctx, err := s.authenticateCall(ctx, method)

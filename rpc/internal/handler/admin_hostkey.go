@@ -74,7 +74,7 @@ func (s *Service) requireHostKey(ctx context.Context) error {
 
 // authorizeHostKey accepts only the application, which calls from another
 // process with a key. It waits for the newest state as authorizeOperator does.
-func (s *Service) authorizeHostKey(ctx context.Context, method string) (context.Context, error) {
+func (s *Service) authorizeHostKey(ctx context.Context, method string, _ any) (context.Context, error) {
 	err := s.requireHostKey(ctx)
 	if err == nil && methodAccess[method] != accessRead {
 		err = s.waitLinearizable(ctx)

@@ -54,6 +54,11 @@ const (
 	// pauses for less than a second, which is within the timeout of clients.
 	failuresPerSecond = 2000
 	failureBurst      = 2 * time.Second
+
+	// A turn includes up to sendsPerTurn further sends within turnTime, like the
+	// turn of a connection on the port of Serve.
+	sendsPerTurn = 32
+	turnTime     = 10 * time.Millisecond
 )
 
 // connectStream is one Connect stream. Beside its handler, it has the
@@ -73,6 +78,10 @@ type connectStream struct {
 	frameSent  chan struct{} // one slot; wakes waitForReader
 	sendClosed chan struct{} // closed after CloseSend
 	lastNumber uint64        // number of the last send; only for readFrames
+
+	// The rest of the current turn; only for readFrames.
+	turnSends int
+	turnEnd   time.Time
 
 	// hookSends asks the application about messages. A slow answer does not
 	// delay the other messages of the stream.
@@ -264,6 +273,7 @@ func (c *connectStream) handleFrame(frame *chatpb.ConnectRequest) error {
 		c.failedCalls.CountN(rateKey(c.ctx), 1)
 	}
 
+	turnErr := c.waitFrameTurn(frame)
 	stall := c.checkStall(c.ctx)
 	if stall != nil {
 		// Close only after the sends of this frame are counted, so that the
@@ -279,7 +289,7 @@ func (c *connectStream) handleFrame(frame *chatpb.ConnectRequest) error {
 		call := sendCall{c.lastNumber, span}
 		cleanCall(ctx, r)
 
-		err := cmp.Or(c.countSend(), stall)
+		err := cmp.Or(c.countSend(), turnErr, stall)
 		if err == nil && c.needsHook(ctx, r) {
 			c.hookSends.Add(func() { c.handleHookSend(ctx, call, r) })
 			continue
@@ -311,6 +321,27 @@ func (c *connectStream) handleFrame(frame *chatpb.ConnectRequest) error {
 	}
 
 	c.submit(c.ctx, commands, calls)
+	return nil
+}
+
+// waitFrameTurn waits in the queue of an overloaded node. More frames arrive
+// meanwhile, and a busy caller would fall further behind if each of them had to
+// wait. So a turn includes the sends that follow immediately.
+func (c *connectStream) waitFrameTurn(frame *chatpb.ConnectRequest) error {
+	if !c.needsTurn(c.ctx) {
+		return nil
+	}
+
+	c.turnSends -= max(len(frame.Sends), 1)
+	if c.turnSends >= 0 && time.Now().Before(c.turnEnd) {
+		return nil
+	}
+
+	if err := c.waitTurn(c.ctx); err != nil {
+		return err
+	}
+	c.turnSends = sendsPerTurn
+	c.turnEnd = time.Now().Add(turnTime)
 	return nil
 }
 

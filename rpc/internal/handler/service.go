@@ -40,6 +40,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/base/connlimit"
 	"example.com/chat/internal/base/grpccodec"
 	"example.com/chat/internal/base/grpcerr"
 	"example.com/chat/internal/base/limit"
@@ -139,6 +140,10 @@ type Options struct {
 
 	// Bucket stores the content of files.
 	Bucket Bucket
+
+	// Queue is where calls wait while the CPUs are overloaded. If it is nil, the
+	// service has a queue of its own.
+	Queue *connlimit.Queue
 
 	Policy
 
@@ -263,6 +268,9 @@ func New(o Options) *Service {
 	if o.ObserveRequest == nil {
 		o.ObserveRequest = func(string, time.Duration) {}
 	}
+	if o.Queue == nil {
+		o.Queue = connlimit.NewQueue(nil)
+	}
 	if o.Stall == nil {
 		o.Stall = func() error { return nil }
 	}
@@ -320,7 +328,7 @@ func New(o Options) *Service {
 // [guard.ReceiveRequest], whose ProtoReflect().Interface() has the generated
 // type. No interceptor sees a secret; see interceptWithoutSecrets.
 func (s *Service) Register(r grpc.ServiceRegistrar) {
-	w := wrappingRegistrar{registrar: r, service: s, authorize: s.authenticateCall}
+	w := wrappingRegistrar{registrar: r, service: s, authorize: s.admitCall}
 	chatpb.RegisterAccountServiceServer(w, accountService{Service: s})
 	chatpb.RegisterRoomServiceServer(w, roomService{Service: s})
 	chatpb.RegisterMessageServiceServer(w, messageService{Service: s})
@@ -341,8 +349,8 @@ type wrappingRegistrar struct {
 }
 
 // authorizeFunc checks the caller of a method, and returns the context for its
-// handler.
-type authorizeFunc func(ctx context.Context, method string) (context.Context, error)
+// handler. req is nil for a stream of requests.
+type authorizeFunc func(ctx context.Context, method string, req any) (context.Context, error)
 
 func (w wrappingRegistrar) RegisterService(d *grpc.ServiceDesc, impl any) {
 	wrapped := *d
@@ -371,7 +379,7 @@ func (s *Service) wrapUnary(service string, desc grpc.MethodDesc, w wrappingRegi
 		}()
 
 		err = s.handleCall(ctx, info.FullMethod, func() error {
-			ctx, err := w.authorize(ctx, info.FullMethod)
+			ctx, err := w.authorize(ctx, info.FullMethod, req)
 			if err != nil {
 				return err
 			}
@@ -501,8 +509,8 @@ func (s *Service) wrapStream(service string, desc grpc.StreamDesc, authorize aut
 	handle := desc.Handler
 	desc.Handler = func(srv any, stream grpc.ServerStream) error {
 		return s.handleCall(stream.Context(), method, func() error {
-			authorizeStream := func() (grpc.ServerStream, error) {
-				ctx, err := authorize(stream.Context(), method)
+			authorizeStream := func(req any) (grpc.ServerStream, error) {
+				ctx, err := authorize(stream.Context(), method, req)
 				if err != nil {
 					return nil, err
 				}
@@ -513,7 +521,7 @@ func (s *Service) wrapStream(service string, desc grpc.StreamDesc, authorize aut
 
 			var wrapped grpc.ServerStream = &singleRequestStream{stream, authorizeStream}
 			if desc.ClientStreams {
-				authorized, err := authorizeStream()
+				authorized, err := authorizeStream(nil)
 				if err != nil {
 					return err
 				}
@@ -567,7 +575,7 @@ func (s requestStream) RecvMsg(req any) error {
 // make it a slow call, and most clients of a failed node would be rejected.
 type singleRequestStream struct {
 	grpc.ServerStream
-	authorize func() (grpc.ServerStream, error)
+	authorize func(req any) (grpc.ServerStream, error)
 }
 
 func (s *singleRequestStream) RecvMsg(req any) error {
@@ -576,7 +584,7 @@ func (s *singleRequestStream) RecvMsg(req any) error {
 	}
 	guard.UntrackSmallRequest(s.Context(), req)
 
-	authorized, err := s.authorize()
+	authorized, err := s.authorize(req)
 	if err != nil {
 		return err
 	}

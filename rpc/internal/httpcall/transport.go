@@ -32,6 +32,10 @@ type SocketCall interface {
 	// without authenticated calls is closed.
 	MarkAuthenticated()
 
+	// IsAbandoned reports whether the client has canceled the call. The end of
+	// the socket is no such case: a page makes its last calls while it closes.
+	IsAbandoned() bool
+
 	// Detach lets a stream continue after its handler has returned nil, so that
 	// an idle stream needs no goroutine. The stream lasts until end is called
 	// with its status. Detach returns nil if an interceptor of the application

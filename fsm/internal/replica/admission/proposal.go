@@ -58,8 +58,9 @@ type Proposal struct {
 	Queued, Dequeued time.Time
 
 	// Queue.Push sets the fields below.
-	size      int // of the encoded command, in bytes
-	extraWork int // state.Cost minus 1
+	size      int  // of the encoded command, in bytes
+	extraWork int  // state.Cost minus 1
+	isBacklog bool // see Queue.Backlog
 
 	// isRestricted is true if the Limiter has admitted the command at the
 	// reduced rate limit, because the disks are low.

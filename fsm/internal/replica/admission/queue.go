@@ -42,6 +42,7 @@ type Queue struct {
 	waiting      load
 	ready        load // waiting proposals of senders that are not paused
 	pendingCount int  // number of all proposals without an outcome
+	backlog      int  // see Backlog
 	closed       bool
 
 	// first and last are the ends of a linked list in round-robin order. It has
@@ -180,8 +181,9 @@ func (q *Queue) evictLocked(p *Proposal) *Proposal {
 	}
 
 	largest := q.shares[0]
-	q.pendingCount--
-	return q.removeLocked(largest, len(largest.waiting)-1)
+	evicted := q.removeLocked(largest, len(largest.waiting)-1)
+	q.countLocked(evicted, -1)
+	return evicted
 }
 
 // senderLocked returns the queue of the sender of p. It creates one if
@@ -202,7 +204,8 @@ func (q *Queue) addLocked(p *Proposal) {
 	s.waiting = append(s.waiting, p)
 	s.share += p.cost()
 	q.waiting.add(p)
-	q.pendingCount++
+	p.isBacklog = !p.Forwarded && len(s.waiting) <= maxSenderBacklog
+	q.countLocked(p, 1)
 
 	switch n := len(s.waiting); {
 	case n == 2:
@@ -380,7 +383,9 @@ func (q *Queue) Resume(part []*Proposal) {
 // proposal with an index in batch.
 func (q *Queue) Finish(batch []*Proposal, outcomeOf func(i int) Outcome) {
 	q.mu.Lock()
-	q.pendingCount -= len(batch)
+	for _, p := range batch {
+		q.countLocked(p, -1)
+	}
 	q.mu.Unlock()
 
 	now := time.Now()
@@ -404,6 +409,27 @@ func (q *Queue) Pending() int {
 	return q.pendingCount
 }
 
+// maxSenderBacklog is the number of a sender's waiting proposals above which
+// further ones do not count in [Queue.Backlog].
+const maxSenderBacklog = 8
+
+// Backlog returns how much work the clients of this node have pending. It is
+// [Queue.Pending] without the proposals of other nodes, and without those that
+// have arrived behind many others of their sender. A flood delays only itself.
+func (q *Queue) Backlog() int {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return q.backlog
+}
+
+// countLocked adds a proposal to the pending ones, or with the sign -1 removes it.
+func (q *Queue) countLocked(p *Proposal, sign int) {
+	q.pendingCount += sign
+	if p.isBacklog {
+		q.backlog += sign
+	}
+}
+
 // Close rejects the waiting proposals and all further proposals with
 // [chaterr.ErrClosed].
 func (q *Queue) Close() {
@@ -414,7 +440,9 @@ func (q *Queue) Close() {
 		rejected = append(rejected, s.waiting...)
 	}
 
-	q.pendingCount -= len(rejected)
+	for _, p := range rejected {
+		q.countLocked(p, -1)
+	}
 	q.waiting = load{}
 	q.ready = load{}
 	q.senders = map[sender]*senderQueue{}

@@ -204,3 +204,29 @@ func TestQueue_Cost(t *testing.T) {
 		t.Errorf("the entry has %d commands, and begins with %v", len(batch), batch[0].Command.Kind)
 	}
 }
+
+// TestQueue_Backlog checks that the backlog counts the commands of this node's
+// clients until they have an outcome, but only the beginning of a flood.
+func TestQueue_Backlog(t *testing.T) {
+	var errs []error
+	q := NewQueue(3*maxSenderBacklog, MaxPendingBytes, nil)
+	forwarded := newProposal(1, 10, &errs)
+	forwarded.Forwarded = true
+	q.Push(forwarded, newProposal(1, 10, &errs))
+	for range 2 * maxSenderBacklog {
+		q.Push(newProposal(2, 10, &errs))
+	}
+	assert.Equal(t, 1+maxSenderBacklog, q.Backlog())
+
+	batch := q.NextBatch(false)
+	assert.Equal(t, 1+maxSenderBacklog, q.Backlog())
+	q.Fail(batch, chaterr.ErrNoLeader)
+	assert.Equal(t, 0, q.Backlog())
+
+	for i := range uint64(10 * maxSenderBacklog) { // evicts some
+		q.Push(newProposal(i/2, 10, &errs))
+	}
+	assert.Equal(t, 3*maxSenderBacklog, q.Backlog())
+	q.Close()
+	assert.Equal(t, 0, q.Backlog())
+}
