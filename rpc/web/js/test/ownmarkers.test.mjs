@@ -9,7 +9,7 @@ import { Pacer } from "../client/store/pacer.ts";
  * returns the number of calls within a minute. It closes the mirror after
  * closeAfter seconds.
  */
-async function sendMarker(t, reasons, closeAfter = Infinity) {
+async function sendMarker(t, reasons, closeAfter = Infinity, method = "send") {
   t.mock.timers.enable({ apis: ["setTimeout"] });
   const markRead = t.mock.fn(async () => {
     if (reasons.length) throw new ChatError(reasons.shift(), "");
@@ -19,7 +19,7 @@ async function sendMarker(t, reasons, closeAfter = Infinity) {
   const store = { markers: new Map([["r1", 7n]]) };
   const pacer = new Pacer(() => false, closed.signal);
   const visibility = { subscribe: () => () => {} };
-  await new OwnMarkers({ messages: { markRead } }, store, pacer, visibility, closed.signal).send("r1");
+  await new OwnMarkers({ messages: { markRead } }, store, pacer, visibility, closed.signal)[method]("r1");
 
   for (let second = 0; second < 60; second++) {
     if (second === closeAfter) closed.abort();
@@ -39,4 +39,31 @@ test("a rejected read marker is not retried", async (t) => {
 
 test("a closed mirror sends its read marker only once more", async (t) => {
   assert.equal(await sendMarker(t, Array(100).fill("NO_LEADER"), 0), 2);
+});
+
+test("a read marker is not retried after the mark as unread", async (t) => {
+  assert.equal(await sendMarker(t, ["NO_LEADER"], Infinity, "sendLastTime"), 1);
+});
+
+test("a read marker ends the call of an older one", async () => {
+  const signals = [];
+  const markRead = (_, { signal }) => new Promise(() => signals.push(signal));
+  const store = { markers: new Map() };
+  const visibility = { subscribe: () => () => {} };
+  const markers = new OwnMarkers(
+    { messages: { markRead } },
+    store,
+    undefined,
+    visibility,
+    new AbortController().signal,
+  );
+
+  for (const seq of [5n, 5n, 7n]) {
+    store.markers.set("r1", seq);
+    void markers.send("r1");
+  }
+  assert.deepEqual(
+    signals.map((s) => s.aborted),
+    [true, false],
+  );
 });

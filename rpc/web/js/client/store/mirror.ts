@@ -543,7 +543,7 @@ export class Mirror {
     return this.#tasks.run(async () => {
       const { id: roomId, notificationSettings: old } = this.#store.require(key).room;
       // A read marker clears the mark, so a pending marker has to go first.
-      if (change.markedUnread) await this.#ownMarkers.send(roomId);
+      if (change.markedUnread) await this.#ownMarkers.sendLastTime(roomId);
 
       const notificationSettings = { ...create(NotificationSettingsSchema, old), ...change };
       const { room } = await this.#client.rooms.updateNotificationSettings({ roomId, notificationSettings });

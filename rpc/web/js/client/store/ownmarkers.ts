@@ -24,7 +24,7 @@ export class OwnMarkers {
 
   // These fields are by Room.id.
   #planned = new Set<string>(); // markerDelay is running
-  #calls = new Map<string, { seq: bigint; done: Promise<void> }>();
+  #calls = new Map<string, { seq: bigint; done: Promise<void>; replaced: AbortController }>();
   #badgeMarkers = new Map<string, bigint>(); // pending, and have lowered the badge
 
   constructor(client: Client, store: RoomStore, pacer: Pacer, visibility: Visibility, signal: AbortSignal) {
@@ -92,13 +92,28 @@ export class OwnMarkers {
     const seq = this.#store.markers.get(roomId);
     if (!seq) return;
 
-    if (this.#calls.get(roomId)?.seq !== seq) this.#calls.set(roomId, { seq, done: this.#call(roomId, seq) });
-    await this.#calls.get(roomId)!.done;
+    const running = this.#calls.get(roomId);
+    if (running?.seq === seq) return running.done;
+
+    // A retry of the older marker could otherwise follow sendLastTime.
+    running?.replaced.abort();
+    const replaced = new AbortController();
+    const done = this.#call(roomId, seq, replaced.signal);
+    this.#calls.set(roomId, { seq, done, replaced });
+    await done;
   }
 
-  async #call(roomId: string, seq: bigint) {
+  /** sendLastTime is like send, but the marker is not retried after it returns. */
+  async sendLastTime(roomId: string) {
+    const { markers } = this.#store;
+    const seq = markers.get(roomId);
+    await this.send(roomId);
+    if (markers.get(roomId) === seq) markers.delete(roomId);
+  }
+
+  async #call(roomId: string, seq: bigint, signal: AbortSignal) {
     // An overload or an outage can last longer than a call.
-    const mustRetry = await this.#client.messages.markRead({ roomId, seq }).then(() => false, retryable);
+    const mustRetry = await this.#client.messages.markRead({ roomId, seq }, { signal }).then(() => false, retryable);
 
     if (this.#calls.get(roomId)?.seq === seq) this.#calls.delete(roomId);
     if ((this.#badgeMarkers.get(roomId) ?? 0n) <= seq) this.#badgeMarkers.delete(roomId);
