@@ -271,6 +271,33 @@ func TestRoom_Focus(t *testing.T) {
 	tab.waitFor(`$focused().matches(".scroll")`)
 }
 
+// TestRoom_FocusNextRoom: focus() means the field of the room that the page has
+// just chosen. If the room stays, so does the position of the cursor.
+func TestRoom_FocusNextRoom(t *testing.T) {
+	pages.enter(t)
+	_, ben, room := newPair(t)
+	tab := ben.open(room.tag(), pageOptions{script: `document.querySelector("chat-room").focus()`})
+	tab.waitFor(`$focused().matches("textarea")`)
+
+	tab.typeText("ac")
+	tab.run(`$focused().setSelectionRange(1, 1); $("chat-room").layout = "bubbles"; $("chat-room").focus()`)
+	tab.typeText("b\n")
+	tab.hasOnce("abc")
+
+	for _, property := range []string{"roomKey", "roomKey", "room"} {
+		key := "ticket:" + randomName()
+		next := must.Get(ben.site.node.Admin().EnsureRoom(t.Context(), admin.Room{Key: key, DisplayName: key, Members: []string{ben.name}}))
+		value := map[string]string{"roomKey": key, "room": next.ID}[property]
+		tab.waitFor(`!!ui.session.mirror.get(%q)`, next.ID)
+
+		tab.run(`Object.assign($("chat-room"), { room: "", %s: %q }).focus()`, property, value)
+		tab.sees(".beginning", key)
+		tab.waitFor(`$focused().matches("textarea")`)
+		tab.typeText("hello\n")
+		tab.hasOnce("hello")
+	}
+}
+
 // TestRoom_Rejected: if the Authorizer begins to reject a room, with whatever
 // final error, the other rooms go on.
 func TestRoom_Rejected(t *testing.T) {

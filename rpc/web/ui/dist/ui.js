@@ -10,5 +10,5 @@
   temml: MIT
 */
 import "./client.js";
-import "./ui/chunk-KSNKV735.js";
-export * from "./ui/index-DCBASD4A.js";
+import "./ui/chunk-2GU7RF72.js";
+export * from "./ui/index-IDI2GDC3.js";

@@ -37,12 +37,19 @@ export abstract class ConversationElement extends PublicElement implements Actio
   /** The part that holds the focus until the field is there. */
   #holder?: Element | null;
 
+  /** Whether an update has changed the room since focus was called. */
+  #hasNewRoom = false;
+
   /**
    * focus puts the cursor into the field for a new message. If the room is still
    * loading, that happens later, unless the focus has moved on by then.
    */
   focus(options?: FocusOptions) {
-    if (this.isConnected && !this.hasUpdated) this.performUpdate();
+    // The page may just have chosen another room. The field that has the cursor
+    // is then about to be replaced.
+    this.#hasNewRoom = false;
+    if (this.isConnected) this.performUpdate();
+    if (this.#hasNewRoom) (this.shadowRoot!.activeElement as HTMLElement | null)?.blur();
     super.focus(options);
 
     // A dialog that traps Tab wants the first or the last stop.
@@ -57,6 +64,7 @@ export abstract class ConversationElement extends PublicElement implements Actio
   }
 
   protected update(changed: PropertyValues) {
+    this.#hasNewRoom = changed.has("room") || changed.has("roomKey");
     if (!this.#holdsFocus) this.#holder = undefined;
     super.update(changed);
     if (this.#holder) void this.#passFocus();
