@@ -2,6 +2,7 @@ package browsertest
 
 import (
 	"fmt"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -175,6 +176,24 @@ func TestCards(t *testing.T) {
 	tab.waitFor(`calls.join() === "show order,abort" && element.childElementCount === 0`)
 	tab.run(`document.body.append(element)`)
 	tab.sees(".order", "Order 7")
+}
+
+// TestCards_RestoredHTML: HTML that a page has stored, as htmx does for its
+// history, contains the cards of that time. A later page does not show them.
+func TestCards_RestoredHTML(t *testing.T) {
+	pages.enter(t)
+	ann, _, room := newPair(t)
+	room.post(client.Draft{Type: "alert", Text: "text of alert"})
+	tab := ann.open(`<main></main>`, pageOptions{script: `ui.registerCard("alert", () => sessionStorage.html ? "closed" : "open");
+	  const policy = trustedTypes.createPolicy("history", { createHTML: (html) => html });
+	  document.querySelector("main").innerHTML = policy.createHTML(sessionStorage.html ?? ` + strconv.Quote(room.tag()) + `)`})
+	const shownCards = `[...$("chat-room").children].filter((e) => e.assignedSlot).map((e) => e.textContent).join()`
+	tab.waitFor(shownCards + ` === "open"`)
+
+	tab.run(`sessionStorage.html = $("main").innerHTML`)
+	tab.reload()
+	tab.waitFor(shownCards + `.includes("closed")`)
+	tab.expect(shownCards, "closed")
 }
 
 func importedTexts(sender testUser, texts ...string) (messages []*adminpb.ImportedMessage) {

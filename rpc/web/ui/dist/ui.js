@@ -10,5 +10,5 @@
   temml: MIT
 */
 import "./client.js";
-import "./ui/chunk-2GU7RF72.js";
-export * from "./ui/index-IDI2GDC3.js";
+import "./ui/chunk-VBSDSMG4.js";
+export * from "./ui/index-HJUF4VFT.js";

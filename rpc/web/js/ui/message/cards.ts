@@ -51,11 +51,10 @@ export function registerCard<Data = any>(type: string, renderer: CardRenderer<Da
   };
 }
 
-let slots = 0;
-
 /** SlottedCard keeps the result of a renderer among the children of the host. */
 class SlottedCard implements Card {
-  readonly slot = `card-${++slots}`;
+  // A page may restore HTML with the cards of an earlier visit, as htmx does.
+  readonly slot = `card-${Math.random()}`;
   isShown = false;
 
   readonly #element = Object.assign(document.createElement("div"), { slot: this.slot });
