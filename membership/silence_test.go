@@ -179,6 +179,22 @@ func TestAdmitNode_UnknownAddress(t *testing.T) {
 	})
 }
 
+// TestAdviseOnDuplicate: the advice never says that an empty node has the data.
+func TestAdviseOnDuplicate(t *testing.T) {
+	for name, tt := range map[string]struct {
+		running, n nodeinfo.Info
+		want       string
+	}{
+		"the server runs":         {nodeinfo.Info{ServerID: "b/1", Formed: true}, emptyNode, "keep the server at old:1,"},
+		"a copy of the server":    {nodeinfo.Info{ServerID: "b/1", Formed: true}, movedNode, "keep the server at old:1,"},
+		"the server has moved":    {nodeinfo.Info{ServerID: "b/3"}, movedNode, "keep the server at new:1,"},
+		"both nodes are empty":    {nodeinfo.Info{ServerID: "b/3"}, emptyNode, "keep both data directories"},
+		"the server still copies": {nodeinfo.Info{ServerID: "b/1"}, emptyNode, "keep both data directories"},
+	} {
+		assert.Contains(t, adviseOnDuplicate(oldServer, tt.running, tt.n), tt.want, name)
+	}
+}
+
 // TestRemoveServers_ReadsBeforeLock: a removal does not wait for a linearizable
 // read while it holds the lock.
 func TestRemoveServers_ReadsBeforeLock(t *testing.T) {

@@ -75,8 +75,8 @@ const (
 	// NodeRemoved means that an operator has removed this node from its
 	// cluster. The node rejects clients.
 	NodeRemoved Code = "NODE_REMOVED"
-	// DuplicateNodeID means that a node asks to join with the ID of a server
-	// that still runs. The cluster rejects the new node.
+	// DuplicateNodeID means that a node asks to join with the ID of another
+	// node that runs, and is rejected. The advice says which node has the data.
 	DuplicateNodeID Code = "DUPLICATE_NODE_ID"
 	// SplitBrain means that two clusters have the same name and secret, for
 	// example because a node has lost its data directory and has formed a
