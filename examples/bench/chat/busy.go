@@ -26,7 +26,7 @@ const (
 	idleFactor = 5
 
 	// The highest rate is searched between these rates.
-	minBusyRate, maxBusyRate = 50, 1600
+	minBusyRate, maxBusyRate = 50, 6400
 
 	// lagSamples is how often in a minute the lags are read.
 	lagSamples = 12

@@ -269,7 +269,13 @@ func (b *busy) measureFaults(ctx context.Context) error {
 // measureOverload runs at half of the highest rate, and triples that for half a
 // minute. At the highest rate, the backlog would take another half minute.
 func (b *busy) measureOverload(ctx context.Context) error {
-	rate := cmp.Or(b.Rate, b.highestRate/2, mixRate)
+	rate := cmp.Or(b.Rate, b.highestRate/2)
+	switch {
+	case rate == 0 && b.isTrial():
+		rate = mixRate
+	case rate == 0:
+		return errors.New("the highest rate is unknown; add the phase rate, or set -rate to half of the highest rate")
+	}
 	b.AddFigure("overload, normal rate", rate)
 	b.takeFailedSends("before the overload")
 	defer b.startLoad(ctx, rate)()
