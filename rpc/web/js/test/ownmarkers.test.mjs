@@ -45,25 +45,29 @@ test("a read marker is not retried after the mark as unread", async (t) => {
   assert.equal(await sendMarker(t, ["NO_LEADER"], Infinity, "sendLastTime"), 1);
 });
 
-test("a read marker ends the call of an older one", async () => {
+test("a read marker ends the call of an older one, but starts no chain of them", async (t) => {
+  t.mock.timers.enable({ apis: ["setTimeout"] });
   const signals = [];
-  const markRead = (_, { signal }) => new Promise(() => signals.push(signal));
+  const markRead = (_, { signal }) => {
+    signals.push(signal);
+    return new Promise((_, reject) => signal.addEventListener("abort", reject));
+  };
+
+  const { signal } = new AbortController();
   const store = { markers: new Map() };
   const visibility = { subscribe: () => () => {} };
-  const markers = new OwnMarkers(
-    { messages: { markRead } },
-    store,
-    undefined,
-    visibility,
-    new AbortController().signal,
-  );
-
+  const markers = new OwnMarkers({ messages: { markRead } }, store, new Pacer(() => false, signal), visibility, signal);
   for (const seq of [5n, 5n, 7n]) {
     store.markers.set("r1", seq);
     void markers.send("r1");
   }
-  assert.deepEqual(
-    signals.map((s) => s.aborted),
-    [true, false],
-  );
+
+  // The user reads on, while the cluster is slow.
+  for (let seq = 8n; seq < 12n; seq++) {
+    store.markers.set("r1", seq);
+    await new Promise(setImmediate);
+    t.mock.timers.tick(1000);
+  }
+  const aborted = signals.map((s) => s.aborted);
+  assert.deepEqual(aborted, [true, false]);
 });

@@ -114,6 +114,7 @@ export class OwnMarkers {
   async #call(roomId: string, seq: bigint, signal: AbortSignal) {
     // An overload or an outage can last longer than a call.
     const mustRetry = await this.#client.messages.markRead({ roomId, seq }, { signal }).then(() => false, retryable);
+    if (signal.aborted) return; // The newer call takes over.
 
     if (this.#calls.get(roomId)?.seq === seq) this.#calls.delete(roomId);
     if ((this.#badgeMarkers.get(roomId) ?? 0n) <= seq) this.#badgeMarkers.delete(roomId);
