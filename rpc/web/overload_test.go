@@ -197,7 +197,7 @@ func TestOverload_WaitEnds(t *testing.T) {
 }
 
 // On the application's server, the last call of a page that closes still runs,
-// but a canceled call does not.
+// but a canceled or expired call does not.
 func TestOverload_LastCall(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := startOverloadedHost(t, false, testOptions{})
@@ -215,12 +215,18 @@ func TestOverload_LastCall(t *testing.T) {
 		assert.NoError(t, alice.Send(&chatpb.SocketRequest{Id: id, Cancel: true}))
 		assert.Equal(t, "Canceled", alice.answer(id))
 
+		expired := &chatpb.SendRequest{Target: toUser("bob"), Text: "expired"}
+		alice.start("MessageService/Send", expired, &chatpb.SocketRequest{TimeoutMs: 1000})
 		send("last")
 		synctest.Wait()
 		assert.NoError(t, alice.SendFrame(ws.NewCloseFrame(nil)))
 		start := time.Now()
 		assert.Equal(t, "last", bob.nextText())
 		assert.True(t, time.Since(start) >= 10*time.Second, "closing the socket has bypassed the queue")
+
+		time.Sleep(time.Second)
+		h.send([]string{"Authorization", "Bearer alice"}, "bob", "end")
+		assert.Equal(t, "end", bob.nextText())
 	})
 }
 

@@ -162,14 +162,14 @@ func (q *Queue) waitRead(ctx context.Context, from netip.Prefix) {
 func (q *Queue) hasBacklog() bool { return q.replica.Backlog() >= maxBacklog }
 
 // wait returns at the end of a network's turn, or with the cause of ctx. The turn
-// first pauses while raft is behind.
+// first pauses while raft is behind and the overload lasts.
 func (q *Queue) wait(ctx context.Context, from netip.Prefix, isBehind func() bool) error {
 	if !q.IsOverloaded() {
 		return nil
 	}
 
 	return q.turns.Do(ctx, from, func() error {
-		for end := time.Now().Add(maxPause); isBehind() && time.Now().Before(end); {
+		for end := time.Now().Add(maxPause); isBehind() && q.IsOverloaded() && time.Now().Before(end); {
 			time.Sleep(pauseInterval)
 		}
 		q.yield()

@@ -163,6 +163,25 @@ func TestQueue_Pause(t *testing.T) {
 	}
 }
 
+// TestQueue_PauseEndsWithOverload: on a node without a quorum, the waiting calls
+// no longer pause once the CPUs are idle.
+func TestQueue_PauseEndsWithOverload(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		start := time.Now()
+		q := NewQueue(lateReplica{until: start.Add(time.Hour)})
+		q.turns = limit.NewFairQueue[netip.Prefix](1, 1, math.MaxInt)
+		q.free.SetBurst(0)
+		q.overloadedUntil = start.Add(overloadTime)
+
+		var calls sync.WaitGroup
+		for range 200 {
+			calls.Go(func() { assert.NoError(t, q.WaitCall(t.Context(), netip.Prefix{}, 0)) })
+		}
+		calls.Wait()
+		assert.Equal(t, overloadTime, time.Since(start))
+	})
+}
+
 // countTurns returns an overloaded queue, and the number of its turns so far.
 func countTurns() (*Queue, *int) {
 	turns := 0

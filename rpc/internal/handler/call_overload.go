@@ -41,7 +41,10 @@ func (s *Service) admitCall(ctx context.Context, method string, req any) (contex
 	start := time.Now()
 	err := s.waitTurn(ctx)
 	if errors.Is(err, context.Canceled) && isLastCall(ctx, method) {
-		err = s.waitTurn(context.WithoutCancel(ctx))
+		deadline, _ := ctx.Deadline() // each unary call on a socket has one
+		detached, cancel := context.WithDeadline(context.WithoutCancel(ctx), deadline)
+		defer cancel()
+		err = s.waitTurn(detached)
 	}
 
 	isRejected := s.servingContext(ctx).Err() != nil
