@@ -234,7 +234,7 @@ func learnFromFailure(p *retry.Policy, err error, timedOut bool, d time.Duration
 	case timedOut:
 	case classifyError(err) == overloaded:
 		p.RecordResponse(max(d, retry.SlowResponse))
-	case isFromNode(err):
+	case isFromNode(err) && d >= retry.MinTimeout: // a node of a fast cluster may wait for a dead leader
 		p.RecordResponse(d)
 	}
 }

@@ -115,12 +115,15 @@ export class EndpointList {
     }, watchdog.signal);
   }
 
-  /** learnFromFailure updates the policy with an attempt that has failed. */
+  /**
+   * learnFromFailure updates the policy with an attempt that has failed. An early
+   * error teaches nothing, because a node of a fast cluster may wait for a dead leader.
+   */
   learnFromFailure({ timedOut, timeout, waitTime, isOutdated }: Watchdog, { byChat, errorClass }: Failure) {
     if (isOutdated) return;
     if (timedOut) this.policy.recordTimeout(Math.min(timeout, waitTime));
     else if (errorClass === "overloaded") this.policy.recordResponse(Math.max(waitTime, slowResponse));
-    else if (byChat) this.policy.recordResponse(waitTime);
+    else if (byChat && waitTime >= minTimeout) this.policy.recordResponse(waitTime);
   }
 
   markWorking(e: Endpoint) {
