@@ -73,8 +73,11 @@ type Options struct {
 	// must not block, and may be nil.
 	CheckAuthenticator func() error
 
-	// Web configures the HTTP routes. The Server sets Register, Ready, Tunnel
-	// and HasHostKey, and Queue if it is nil. WebAdmin adds the services for operators.
+	// TestQueue is the field Queue of package testknobs.
+	TestQueue any
+
+	// Web configures the HTTP routes. The Server sets Register, Ready, Tunnel,
+	// Queue and HasHostKey. WebAdmin adds the services for operators.
 	Web      web.Options
 	WebAdmin bool
 
@@ -139,11 +142,14 @@ func NewServer(o Options) *Server {
 		Logger:    o.Logger.Named("signals"),
 	})
 
-	if o.Web.Queue == nil {
-		o.Web.Queue = connlimit.NewQueue(m.Replica)
+	queue, isReplaced := o.TestQueue.(*connlimit.Queue)
+	if !isReplaced {
+		queue = connlimit.NewQueue(m.Replica)
 	}
+	o.Web.Queue = queue
+
 	handlers := handler.New(handler.Options{
-		Queue:          o.Web.Queue,
+		Queue:          queue,
 		Replica:        m.Replica,
 		Hub:            m.Events,
 		Signals:        exchange,

@@ -14,6 +14,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"strings"
 
@@ -61,7 +62,14 @@ type Options struct {
 	StreamInterceptor grpc.StreamServerInterceptor
 
 	// Queue is the node's queue for an overload. nil means one of the handler's own.
-	Queue *connlimit.Queue
+	Queue Queue
+}
+
+// Queue lists the methods of [connlimit.Queue] that this package uses. The type
+// itself would slow down the build of each application that mentions [Port].
+type Queue interface {
+	IsOverloaded() bool
+	Guard(net.Listener) net.Listener
 }
 
 // New returns the handler for all routes of a node. Its paths have no prefix;

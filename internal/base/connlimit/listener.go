@@ -47,6 +47,9 @@ func NewListener(l net.Listener, conns *limit.Shares[netip.Prefix], reads *Queue
 	return listener{l, conns, reads, newHandshakeQueue(runtime.GOMAXPROCS(0), reads)}
 }
 
+// Guard is [NewListener] with this queue, and with the limit of [Connections].
+func (q *Queue) Guard(l net.Listener) net.Listener { return NewListener(l, Connections(), q) }
+
 type listener struct {
 	net.Listener
 	conns      *limit.Shares[netip.Prefix]

@@ -10,7 +10,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"example.com/chat/internal/base/connlimit"
 	"example.com/chat/internal/base/memdisk"
 )
 
@@ -55,8 +54,9 @@ type Knobs struct {
 	SchedulerLatencies func() *metrics.Float64Histogram
 
 	// Queue replaces the queue in which requests wait while the CPUs are
-	// overloaded, which they never are in fake time.
-	Queue *connlimit.Queue
+	// overloaded, which they never are in fake time. It is a *connlimit.Queue;
+	// naming that type would slow down the build of each application.
+	Queue any
 
 	// Crash makes Close stop the node without a drain, and lose the state since
 	// its last flush.
