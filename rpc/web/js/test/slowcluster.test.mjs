@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import { Client } from "../client/api/client.ts";
+import { ErrorInfoSchema } from "../gen/google/rpc/error_details_pb.ts";
 import { SubscribeResponseSchema } from "../gen/raftchat/v1/event_pb.ts";
 import { SocketRequestSchema, SocketResponseSchema } from "../gen/raftchat/v1/socket_pb.ts";
 
@@ -340,6 +341,28 @@ test("one slow search teaches nothing", async (t) => {
   node.pause(1e6);
   const time = await cluster.finish(send(page));
   assert.ok(time < 3_000, `the send took ${time} ms`);
+});
+
+test("an error that has waited for a frozen leader teaches nothing", async (t) => {
+  const cluster = new Cluster(t, 3);
+  const endpoints = cluster.nodes.map((_, i) => `https://node${i}.example/chat`);
+  const client = new Client({ endpoints, token: "chs_token" });
+
+  const info = toBinary(ErrorInfoSchema, create(ErrorInfoSchema, { domain: "chat", reason: "NO_LEADER" }));
+  const details = [{ type: "google.rpc.ErrorInfo", value: Buffer.from(info).toString("base64") }];
+  const follower = async () => {
+    cluster.faults.network = frozenLeader;
+    await delay(1_200);
+    return Response.json({ code: "unavailable", details }, { status: 503 });
+  };
+  const frozenLeader = () => {
+    cluster.faults = {};
+    return never();
+  };
+
+  cluster.faults.network = follower;
+  const time = await cluster.finish(send(client));
+  assert.ok(time < 4_000, `the send took ${time} ms`);
 });
 
 test("the backoff has a cap and jitter, and a success ends it", async (t) => {
