@@ -26,7 +26,8 @@ type admittingLeader struct {
 	m *Membership
 
 	mu      sync.Mutex
-	running []string // the addresses at which oldServer responds
+	running []string      // the addresses at which a node responds
+	node    nodeinfo.Info // that responds there; oldServer by default
 }
 
 var (
@@ -37,7 +38,7 @@ var (
 
 // startAdmittingLeader returns a leader that has led for a minute.
 func startAdmittingLeader(t *testing.T, server nodeinfo.Server) *admittingLeader {
-	l := &admittingLeader{t: t, running: []string{server.Address}}
+	l := &admittingLeader{t: t, running: []string{server.Address}, node: nodeinfo.Info{ServerID: oldServer.ServerID}}
 	l.servers = []nodeinfo.Server{{ID: "a", ServerID: "a", Address: "a:1", Voter: true}, server}
 	l.m = New(Options{
 		Self:        nodeinfo.Info{ID: "a", ServerID: "a", Address: "a:1", MaxVoters: 1},
@@ -70,7 +71,7 @@ func (l *admittingLeader) Probe(ctx context.Context, id, addr string) (nodeinfo.
 	if !slices.Contains(l.running, addr) {
 		return nodeinfo.Info{}, errors.New("connection refused")
 	}
-	return nodeinfo.Info{ID: id, ServerID: oldServer.ServerID, Address: addr}, nil
+	return nodeinfo.Info{ID: id, ServerID: l.node.ServerID, Formed: l.node.Formed, Address: addr}, nil
 }
 
 // ofRequest marks the context of a request, as opposed to that of silenceLoop.
@@ -179,8 +180,8 @@ func TestAdmitNode_UnknownAddress(t *testing.T) {
 	})
 }
 
-// TestAdviseOnDuplicate: the advice never says that an empty node has the data.
-func TestAdviseOnDuplicate(t *testing.T) {
+// TestAdmitNode_Duplicate: the advice never says that an empty node has the data.
+func TestAdmitNode_Duplicate(t *testing.T) {
 	for name, tt := range map[string]struct {
 		running, n nodeinfo.Info
 		want       string
@@ -191,7 +192,19 @@ func TestAdviseOnDuplicate(t *testing.T) {
 		"both nodes are empty":    {nodeinfo.Info{ServerID: "b/3"}, emptyNode, "keep both data directories"},
 		"the server still copies": {nodeinfo.Info{ServerID: "b/1"}, emptyNode, "keep both data directories"},
 	} {
-		assert.Contains(t, adviseOnDuplicate(oldServer, tt.running, tt.n), tt.want, name)
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				l := startAdmittingLeader(t, oldServer)
+				l.mu.Lock()
+				l.node = tt.running
+				l.mu.Unlock()
+				assert.Error(t, l.admit(tt.n))
+
+				l.m.mu.Lock()
+				defer l.m.mu.Unlock()
+				assert.Contains(t, l.m.recentDuplicatesLocked()[0].Fix, tt.want)
+			})
+		})
 	}
 }
 
