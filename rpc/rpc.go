@@ -142,8 +142,8 @@ func NewServer(o Options) *Server {
 		Logger:    o.Logger.Named("signals"),
 	})
 
-	queue, isReplaced := o.TestQueue.(*connlimit.Queue)
-	if !isReplaced {
+	queue, _ := o.TestQueue.(*connlimit.Queue)
+	if queue == nil {
 		queue = connlimit.NewQueue(m.Replica)
 	}
 	o.Web.Queue = queue
