@@ -68,7 +68,9 @@ func TestFailover(t *testing.T) {
 					var elected, acked []time.Duration
 					var terms uint64
 					runWithRoundTrip(t, seed, nodes, roundTrip, func(s *simulation, l *clientLoad) {
-						for range max(*scale/2, 9) {
+						// With long round trips, about one failover in 25 splits the vote,
+						// sometimes repeatedly. That must not decide the average.
+						for range max(*scale/2, 20) {
 							old := s.awaitStableLeader()
 							term := old.node().replica.Term()
 							e, a := s.measureFailover(l, old, fault.fail)
