@@ -251,7 +251,9 @@ func TestPopup_Desktop(t *testing.T) {
 
 	tab.waitFor(`!$(".opening")`)
 	tab.focus(".scroll", "")
-	tab.press("End", "Tab")
+	tab.press("End")
+	tab.waitFor(`((s) => s.scrollHeight - s.clientHeight - s.scrollTop < 2)($(".scroll"))`)
+	tab.press("Tab")
 	tab.expect(`$focused().textContent`, "the last")
 	tab.press("ArrowUp", "Tab")
 	tab.expect(`$focused().textContent`, "Accept")
