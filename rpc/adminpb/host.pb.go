@@ -241,7 +241,12 @@ type EnsureRoomRequest struct {
 	// The address of the room's picture: at most 1,024 bytes, and not a file of
 	// the cluster. The components load it, and members cannot change it. If it is
 	// not set, the room keeps its picture.
-	AvatarUri     *string `protobuf:"bytes,10,opt,name=avatar_uri,json=avatarUri,proto3,oneof" json:"avatar_uri,omitempty"`
+	AvatarUri *string `protobuf:"bytes,10,opt,name=avatar_uri,json=avatarUri,proto3,oneof" json:"avatar_uri,omitempty"`
+	// True archives the room for all members, and for those who are added later.
+	// False makes it active for all. Set it when a case closes or reopens. A new
+	// message makes the room active again, so post a last message first. A room
+	// with more than 100 members cannot be archived. It needs feature level 3.
+	Archived      *bool `protobuf:"varint,11,opt,name=archived,proto3,oneof" json:"archived,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -346,6 +351,13 @@ func (x *EnsureRoomRequest) GetAvatarUri() string {
 	return ""
 }
 
+func (x *EnsureRoomRequest) GetArchived() bool {
+	if x != nil && x.Archived != nil {
+		return *x.Archived
+	}
+	return false
+}
+
 type EnsureRoomResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Without the fields that depend on a user.
@@ -438,7 +450,8 @@ func (x *FindRoomRequest) GetKey() string {
 
 type FindRoomResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Without the fields that depend on a user.
+	// Without the fields that depend on a user. Its field archived says whether
+	// EnsureRoom has archived the room, and no message has followed.
 	Room          *chatpb.Room `protobuf:"bytes,1,opt,name=room,proto3" json:"room,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1323,6 +1336,9 @@ type ImportedRoomDetails struct {
 	// Makes the room hide its audience, whatever its size and its rules are; see
 	// raftchat.v1.Room.hides_audience. It needs feature level 3.
 	HidesAudience bool `protobuf:"varint,6,opt,name=hides_audience,json=hidesAudience,proto3" json:"hides_audience,omitempty"`
+	// Archives the room for its members, as EnsureRoomRequest.archived does, unless
+	// a membership says otherwise. It needs feature level 3.
+	Archived      bool `protobuf:"varint,7,opt,name=archived,proto3" json:"archived,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1395,6 +1411,13 @@ func (x *ImportedRoomDetails) GetCreateTime() *timestamppb.Timestamp {
 func (x *ImportedRoomDetails) GetHidesAudience() bool {
 	if x != nil {
 		return x.HidesAudience
+	}
+	return false
+}
+
+func (x *ImportedRoomDetails) GetArchived() bool {
+	if x != nil {
+		return x.Archived
 	}
 	return false
 }
@@ -2621,7 +2644,7 @@ const file_raftchat_admin_v1_host_proto_rawDesc = "" +
 	"\x04data\x18\x05 \x01(\tH\x00R\x04data\x88\x01\x01\x12(\n" +
 	"\x10clear_avatar_uri\x18\x06 \x01(\bR\x0eclearAvatarUriB\a\n" +
 	"\x05_data\"\x14\n" +
-	"\x12EnsureUserResponse\"\xfc\x02\n" +
+	"\x12EnsureUserResponse\"\xaa\x03\n" +
 	"\x11EnsureRoomRequest\x12!\n" +
 	"\foperation_id\x18\x01 \x01(\tR\voperationId\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12&\n" +
@@ -2634,11 +2657,13 @@ const file_raftchat_admin_v1_host_proto_rawDesc = "" +
 	"\x05topic\x18\t \x01(\tH\x02R\x05topic\x88\x01\x01\x12\"\n" +
 	"\n" +
 	"avatar_uri\x18\n" +
-	" \x01(\tH\x03R\tavatarUri\x88\x01\x01B\x0f\n" +
+	" \x01(\tH\x03R\tavatarUri\x88\x01\x01\x12\x1f\n" +
+	"\barchived\x18\v \x01(\bH\x04R\barchived\x88\x01\x01B\x0f\n" +
 	"\r_display_nameB\a\n" +
 	"\x05_dataB\b\n" +
 	"\x06_topicB\r\n" +
-	"\v_avatar_uri\";\n" +
+	"\v_avatar_uriB\v\n" +
+	"\t_archived\";\n" +
 	"\x12EnsureRoomResponse\x12%\n" +
 	"\x04room\x18\x01 \x01(\v2\x11.raftchat.v1.RoomR\x04room\"#\n" +
 	"\x0fFindRoomRequest\x12\x10\n" +
@@ -2703,7 +2728,7 @@ const file_raftchat_admin_v1_host_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a@\n" +
 	"\x12UserSourceIdsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x80\x02\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x9c\x02\n" +
 	"\x13ImportedRoomDetails\x12(\n" +
 	"\x05rules\x18\x01 \x01(\v2\x12.raftchat.v1.RulesR\x05rules\x12\x1d\n" +
 	"\n" +
@@ -2712,7 +2737,8 @@ const file_raftchat_admin_v1_host_proto_rawDesc = "" +
 	"\x04data\x18\x04 \x01(\tR\x04data\x12;\n" +
 	"\vcreate_time\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\n" +
 	"createTime\x12%\n" +
-	"\x0ehides_audience\x18\x06 \x01(\bR\rhidesAudience\"\xec\x03\n" +
+	"\x0ehides_audience\x18\x06 \x01(\bR\rhidesAudience\x12\x1a\n" +
+	"\barchived\x18\a \x01(\bR\barchived\"\xec\x03\n" +
 	"\x12ImportedMembership\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12+\n" +
 	"\x04role\x18\x02 \x01(\x0e2\x17.raftchat.v1.MemberRoleR\x04role\x12<\n" +

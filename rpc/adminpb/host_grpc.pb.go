@@ -81,13 +81,14 @@ type HostServiceClient interface {
 	// Reasons, after which the call has changed no room:
 	//
 	//   - NO_SUCH_USER (NOT_FOUND) names the unknown member.
-	//   - LIMIT (RESOURCE_EXHAUSTED) for remove_others in a room with more than
-	//     100 members.
+	//   - LIMIT (RESOURCE_EXHAUSTED) for remove_others or archived in a room with
+	//     more than 100 members.
 	//   - OPERATION_TOO_OLD (FAILED_PRECONDITION) if the call would change the
 	//     room, and has arrived after a call with a newer operation ID. This only
 	//     concerns a call that is at least a second late, and only if one of the
-	//     two has remove_others, or if the newer one may have removed a user
-	//     whom this call adds. Read your data again, and use a new ID.
+	//     two has remove_others, if both have archived, or if the newer one may
+	//     have removed a user whom this call adds. Read your data again, and use a
+	//     new ID.
 	//
 	// Retry: safe. Without an operation ID, a retry counts as a new call, and can
 	// undo a newer one.
@@ -399,13 +400,14 @@ type HostServiceServer interface {
 	// Reasons, after which the call has changed no room:
 	//
 	//   - NO_SUCH_USER (NOT_FOUND) names the unknown member.
-	//   - LIMIT (RESOURCE_EXHAUSTED) for remove_others in a room with more than
-	//     100 members.
+	//   - LIMIT (RESOURCE_EXHAUSTED) for remove_others or archived in a room with
+	//     more than 100 members.
 	//   - OPERATION_TOO_OLD (FAILED_PRECONDITION) if the call would change the
 	//     room, and has arrived after a call with a newer operation ID. This only
 	//     concerns a call that is at least a second late, and only if one of the
-	//     two has remove_others, or if the newer one may have removed a user
-	//     whom this call adds. Read your data again, and use a new ID.
+	//     two has remove_others, if both have archived, or if the newer one may
+	//     have removed a user whom this call adds. Read your data again, and use a
+	//     new ID.
 	//
 	// Retry: safe. Without an operation ID, a retry counts as a new call, and can
 	// undo a newer one.

@@ -2649,13 +2649,14 @@ paths:
         Reasons, after which the call has changed no room:
 
           - NO_SUCH_USER (NOT_FOUND) names the unknown member.
-          - LIMIT (RESOURCE_EXHAUSTED) for remove_others in a room with more than
-            100 members.
+          - LIMIT (RESOURCE_EXHAUSTED) for remove_others or archived in a room with
+            more than 100 members.
           - OPERATION_TOO_OLD (FAILED_PRECONDITION) if the call would change the
             room, and has arrived after a call with a newer operation ID. This only
             concerns a call that is at least a second late, and only if one of the
-            two has remove_others, or if the newer one may have removed a user
-            whom this call adds. Read your data again, and use a new ID.
+            two has remove_others, if both have archived, or if the newer one may
+            have removed a user whom this call adds. Read your data again, and use a
+            new ID.
 
         Retry: safe. Without an operation ID, a retry counts as a new call, and can
         undo a newer one.
@@ -3551,6 +3552,13 @@ definitions:
           The address of the room's picture: at most 1,024 bytes, and not a file of
           the cluster. The components load it, and members cannot change it. If it is
           not set, the room keeps its picture.
+      archived:
+        type: boolean
+        description: |-
+          True archives the room for all members, and for those who are added later.
+          False makes it active for all. Set it when a case closes or reopens. A new
+          message makes the room active again, so post a last message first. A room
+          with more than 100 members cannot be archived. It needs feature level 3.
   EnsureRoomResponse:
     type: object
     properties:
@@ -3769,7 +3777,9 @@ definitions:
     properties:
       room:
         $ref: '#/definitions/Room'
-        description: Without the fields that depend on a user.
+        description: |-
+          Without the fields that depend on a user. Its field archived says whether
+          EnsureRoom has archived the room, and no message has followed.
   GetOwnAccountRequest:
     type: object
   GetOwnAccountResponse:
@@ -4293,6 +4303,11 @@ definitions:
         description: |-
           Makes the room hide its audience, whatever its size and its rules are; see
           raftchat.v1.Room.hides_audience. It needs feature level 3.
+      archived:
+        type: boolean
+        description: |-
+          Archives the room for its members, as EnsureRoomRequest.archived does, unless
+          a membership says otherwise. It needs feature level 3.
     description: ImportedRoomDetails has the fields of raftchat.v1.Room with the same
       names.
   ImportedUser:

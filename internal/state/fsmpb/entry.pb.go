@@ -6230,7 +6230,9 @@ type EnsureRoom struct {
 	RemoveOthers bool    `protobuf:"varint,7,opt,name=remove_others,json=removeOthers,proto3" json:"remove_others,omitempty"`
 	Topic        *string `protobuf:"bytes,8,opt,name=topic,proto3,oneof" json:"topic,omitempty"`
 	// An avatar that is not empty then belongs to the application.
-	AvatarUri     *string `protobuf:"bytes,9,opt,name=avatar_uri,json=avatarUri,proto3,oneof" json:"avatar_uri,omitempty"`
+	AvatarUri *string `protobuf:"bytes,9,opt,name=avatar_uri,json=avatarUri,proto3,oneof" json:"avatar_uri,omitempty"`
+	// Archives the room for all members, or makes it active for all.
+	Archived      *bool `protobuf:"varint,10,opt,name=archived,proto3,oneof" json:"archived,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6326,6 +6328,13 @@ func (x *EnsureRoom) GetAvatarUri() string {
 		return *x.AvatarUri
 	}
 	return ""
+}
+
+func (x *EnsureRoom) GetArchived() bool {
+	if x != nil && x.Archived != nil {
+		return *x.Archived
+	}
+	return false
 }
 
 // RemoveMembers ends memberships and invitations in a room that is not direct.
@@ -6836,6 +6845,8 @@ type ImportMessages_Details struct {
 	CreateTimeMs   int64                  `protobuf:"varint,5,opt,name=create_time_ms,json=createTimeMs,proto3" json:"create_time_ms,omitempty"`
 	// Whether the room hides its audience, whatever its size and rules are.
 	HidesAudience bool `protobuf:"varint,6,opt,name=hides_audience,json=hidesAudience,proto3" json:"hides_audience,omitempty"`
+	// See Room.archived_for_all.
+	Archived      bool `protobuf:"varint,7,opt,name=archived,proto3" json:"archived,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6908,6 +6919,13 @@ func (x *ImportMessages_Details) GetCreateTimeMs() int64 {
 func (x *ImportMessages_Details) GetHidesAudience() bool {
 	if x != nil {
 		return x.HidesAudience
+	}
+	return false
+}
+
+func (x *ImportMessages_Details) GetArchived() bool {
+	if x != nil {
+		return x.Archived
 	}
 	return false
 }
@@ -7630,7 +7648,7 @@ const file_raftchat_fsm_v1_entry_proto_rawDesc = "" +
 	"\trequester\x18\n" +
 	" \x01(\x04H\x00R\trequester\x88\x01\x01B\f\n" +
 	"\n" +
-	"_requester\"\x8d\x15\n" +
+	"_requester\"\xa9\x15\n" +
 	"\x0eImportMessages\x12\x12\n" +
 	"\x04room\x18\x01 \x01(\x04R\x04room\x12\x19\n" +
 	"\broom_key\x18\x02 \x01(\tR\aroomKey\x12\x12\n" +
@@ -7648,7 +7666,7 @@ const file_raftchat_fsm_v1_entry_proto_rawDesc = "" +
 	"\adetails\x18\r \x01(\v2'.raftchat.fsm.v1.ImportMessages.DetailsR\adetails\x12L\n" +
 	"\vmemberships\x18\x0e \x03(\v2*.raftchat.fsm.v1.ImportMessages.MembershipR\vmemberships\x12C\n" +
 	"\baccounts\x18\x0f \x03(\v2'.raftchat.fsm.v1.ImportMessages.AccountR\baccounts\x12$\n" +
-	"\x0eexport_time_ms\x18\x10 \x01(\x04R\fexportTimeMs\x1a\xe1\x01\n" +
+	"\x0eexport_time_ms\x18\x10 \x01(\x04R\fexportTimeMs\x1a\xfd\x01\n" +
 	"\aDetails\x12,\n" +
 	"\x05rules\x18\x01 \x01(\v2\x16.raftchat.fsm.v1.RulesR\x05rules\x12\x1d\n" +
 	"\n" +
@@ -7656,7 +7674,8 @@ const file_raftchat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x10avatar_from_host\x18\x03 \x01(\bR\x0eavatarFromHost\x12\x12\n" +
 	"\x04data\x18\x04 \x01(\tR\x04data\x12$\n" +
 	"\x0ecreate_time_ms\x18\x05 \x01(\x03R\fcreateTimeMs\x12%\n" +
-	"\x0ehides_audience\x18\x06 \x01(\bR\rhidesAudience\x1a\xa9\x03\n" +
+	"\x0ehides_audience\x18\x06 \x01(\bR\rhidesAudience\x12\x1a\n" +
+	"\barchived\x18\a \x01(\bR\barchived\x1a\xa9\x03\n" +
 	"\n" +
 	"Membership\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\rR\x04user\x12)\n" +
@@ -8114,7 +8133,7 @@ const file_raftchat_fsm_v1_entry_proto_rawDesc = "" +
 	"\fBackupWindow\x12\x1b\n" +
 	"\twindow_ms\x18\x01 \x01(\x03R\bwindowMs\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x04R\brevision\x12\"\n" +
-	"\rfirst_time_ms\x18\x03 \x01(\x03R\vfirstTimeMs\"\xd6\x02\n" +
+	"\rfirst_time_ms\x18\x03 \x01(\x03R\vfirstTimeMs\"\x84\x03\n" +
 	"\n" +
 	"EnsureRoom\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12&\n" +
@@ -8126,11 +8145,14 @@ const file_raftchat_fsm_v1_entry_proto_rawDesc = "" +
 	"\rremove_others\x18\a \x01(\bR\fremoveOthers\x12\x19\n" +
 	"\x05topic\x18\b \x01(\tH\x02R\x05topic\x88\x01\x01\x12\"\n" +
 	"\n" +
-	"avatar_uri\x18\t \x01(\tH\x03R\tavatarUri\x88\x01\x01B\x0f\n" +
+	"avatar_uri\x18\t \x01(\tH\x03R\tavatarUri\x88\x01\x01\x12\x1f\n" +
+	"\barchived\x18\n" +
+	" \x01(\bH\x04R\barchived\x88\x01\x01B\x0f\n" +
 	"\r_display_nameB\a\n" +
 	"\x05_dataB\b\n" +
 	"\x06_topicB\r\n" +
-	"\v_avatar_uri\"=\n" +
+	"\v_avatar_uriB\v\n" +
+	"\t_archived\"=\n" +
 	"\rRemoveMembers\x12\x12\n" +
 	"\x04room\x18\x01 \x01(\x04R\x04room\x12\x18\n" +
 	"\amembers\x18\x02 \x03(\tR\amembers\"]\n" +

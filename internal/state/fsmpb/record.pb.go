@@ -1152,9 +1152,12 @@ type Room struct {
 	WasLarge bool `protobuf:"varint,22,opt,name=was_large,json=wasLarge,proto3" json:"was_large,omitempty"`
 	// Whether the room has ever had rules under which ordinary members cannot
 	// send, or has hidden its audience at the source of an import.
-	HadAudience   bool `protobuf:"varint,23,opt,name=had_audience,json=hadAudience,proto3" json:"had_audience,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	HadAudience bool `protobuf:"varint,23,opt,name=had_audience,json=hadAudience,proto3" json:"had_audience,omitempty"`
+	// Whether the application has archived the room, and no message has followed.
+	// A member whom somebody else adds then has it in the archive, too.
+	ArchivedForAll bool `protobuf:"varint,24,opt,name=archived_for_all,json=archivedForAll,proto3" json:"archived_for_all,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Room) Reset() {
@@ -1348,6 +1351,13 @@ func (x *Room) GetHadAudience() bool {
 	return false
 }
 
+func (x *Room) GetArchivedForAll() bool {
+	if x != nil {
+		return x.ArchivedForAll
+	}
+	return false
+}
+
 // ActiveRooms lists the rooms of an account that are not archived. Each room is
 // in one list, and a new room is added at the end.
 type ActiveRooms struct {
@@ -1356,9 +1366,13 @@ type ActiveRooms struct {
 	// Direct rooms of a Member with by_stranger.
 	ByStrangers []uint64 `protobuf:"varint,2,rep,packed,name=by_strangers,json=byStrangers,proto3" json:"by_strangers,omitempty"`
 	// Rooms that had too many members to be archived.
-	Large         []uint64 `protobuf:"varint,3,rep,packed,name=large,proto3" json:"large,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Large []uint64 `protobuf:"varint,3,rep,packed,name=large,proto3" json:"large,omitempty"`
+	// Numbers of the first rooms of usual and by_strangers that the search for a
+	// read room skips; see activeList.
+	UsualKept       uint32 `protobuf:"varint,4,opt,name=usual_kept,json=usualKept,proto3" json:"usual_kept,omitempty"`
+	ByStrangersKept uint32 `protobuf:"varint,5,opt,name=by_strangers_kept,json=byStrangersKept,proto3" json:"by_strangers_kept,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *ActiveRooms) Reset() {
@@ -1412,6 +1426,20 @@ func (x *ActiveRooms) GetLarge() []uint64 {
 	return nil
 }
 
+func (x *ActiveRooms) GetUsualKept() uint32 {
+	if x != nil {
+		return x.UsualKept
+	}
+	return 0
+}
+
+func (x *ActiveRooms) GetByStrangersKept() uint32 {
+	if x != nil {
+		return x.ByStrangersKept
+	}
+	return 0
+}
+
 // RoomDetails contains the data of a room that is not needed to send a message.
 // It is a separate record, because each message writes Room again.
 type RoomDetails struct {
@@ -1446,6 +1474,8 @@ type RoomDetails struct {
 	RemoveOthersTimeMs int64 `protobuf:"varint,16,opt,name=remove_others_time_ms,json=removeOthersTimeMs,proto3" json:"remove_others_time_ms,omitempty"`
 	// Member.removal_time_ms for all users who have never been members.
 	RemovalTimeMs int64 `protobuf:"varint,17,opt,name=removal_time_ms,json=removalTimeMs,proto3" json:"removal_time_ms,omitempty"`
+	// Time in the operation ID of the newest EnsureRoom with archived.
+	ArchiveTimeMs int64 `protobuf:"varint,18,opt,name=archive_time_ms,json=archiveTimeMs,proto3" json:"archive_time_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1595,6 +1625,13 @@ func (x *RoomDetails) GetRemoveOthersTimeMs() int64 {
 func (x *RoomDetails) GetRemovalTimeMs() int64 {
 	if x != nil {
 		return x.RemovalTimeMs
+	}
+	return 0
+}
+
+func (x *RoomDetails) GetArchiveTimeMs() int64 {
+	if x != nil {
+		return x.ArchiveTimeMs
 	}
 	return 0
 }
@@ -4275,7 +4312,7 @@ const file_raftchat_fsm_v1_record_proto_rawDesc = "" +
 	"\x05label\x18\x04 \x01(\tR\x05label\x12\x1d\n" +
 	"\n" +
 	"push_token\x18\x05 \x01(\tR\tpushToken\x12\x16\n" +
-	"\x06device\x18\x06 \x01(\bR\x06device\"\xd0\x05\n" +
+	"\x06device\x18\x06 \x01(\bR\x06device\"\xfa\x05\n" +
 	"\x04Room\x12-\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x19.raftchat.fsm.v1.RoomKindR\x04kind\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x18\n" +
@@ -4302,11 +4339,15 @@ const file_raftchat_fsm_v1_record_proto_rawDesc = "" +
 	"\fimported_seq\x18\x14 \x01(\x04R\vimportedSeq\x12(\n" +
 	"\x10imported_time_ms\x18\x15 \x01(\x03R\x0eimportedTimeMs\x12\x1b\n" +
 	"\twas_large\x18\x16 \x01(\bR\bwasLarge\x12!\n" +
-	"\fhad_audience\x18\x17 \x01(\bR\vhadAudience\"\\\n" +
+	"\fhad_audience\x18\x17 \x01(\bR\vhadAudience\x12(\n" +
+	"\x10archived_for_all\x18\x18 \x01(\bR\x0earchivedForAll\"\xa7\x01\n" +
 	"\vActiveRooms\x12\x14\n" +
 	"\x05usual\x18\x01 \x03(\x04R\x05usual\x12!\n" +
 	"\fby_strangers\x18\x02 \x03(\x04R\vbyStrangers\x12\x14\n" +
-	"\x05large\x18\x03 \x03(\x04R\x05large\"\xe4\x04\n" +
+	"\x05large\x18\x03 \x03(\x04R\x05large\x12\x1d\n" +
+	"\n" +
+	"usual_kept\x18\x04 \x01(\rR\tusualKept\x12*\n" +
+	"\x11by_strangers_kept\x18\x05 \x01(\rR\x0fbyStrangersKept\"\x8c\x05\n" +
 	"\vRoomDetails\x12!\n" +
 	"\fdisplay_name\x18\x01 \x01(\tR\vdisplayName\x12\x14\n" +
 	"\x05topic\x18\x02 \x01(\tR\x05topic\x12\x1d\n" +
@@ -4326,7 +4367,8 @@ const file_raftchat_fsm_v1_record_proto_rawDesc = "" +
 	"\x10avatar_from_host\x18\x0e \x01(\bR\x0eavatarFromHost\x12$\n" +
 	"\x0eensure_time_ms\x18\x0f \x01(\x03R\fensureTimeMs\x121\n" +
 	"\x15remove_others_time_ms\x18\x10 \x01(\x03R\x12removeOthersTimeMs\x12&\n" +
-	"\x0fremoval_time_ms\x18\x11 \x01(\x03R\rremovalTimeMs\"\xa1\n" +
+	"\x0fremoval_time_ms\x18\x11 \x01(\x03R\rremovalTimeMs\x12&\n" +
+	"\x0farchive_time_ms\x18\x12 \x01(\x03R\rarchiveTimeMs\"\xa1\n" +
 	"\n" +
 	"\x06Member\x12\x12\n" +
 	"\x04left\x18\x01 \x01(\bR\x04left\x12\x14\n" +

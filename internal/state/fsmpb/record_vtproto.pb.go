@@ -293,6 +293,18 @@ func (m *Room) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.ArchivedForAll {
+		i--
+		if m.ArchivedForAll {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x1
+		i--
+		dAtA[i] = 0xc0
+	}
 	if m.HadAudience {
 		i--
 		if m.HadAudience {
@@ -508,6 +520,16 @@ func (m *ActiveRooms) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	if m.unknownFields != nil {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
+	}
+	if m.ByStrangersKept != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.ByStrangersKept))
+		i--
+		dAtA[i] = 0x28
+	}
+	if m.UsualKept != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.UsualKept))
+		i--
+		dAtA[i] = 0x20
 	}
 	if len(m.Large) > 0 {
 		var pksize2 int
@@ -1757,6 +1779,9 @@ func (m *Room) SizeVT() (n int) {
 	if m.HadAudience {
 		n += 3
 	}
+	if m.ArchivedForAll {
+		n += 3
+	}
 	n += len(m.unknownFields)
 	return n
 }
@@ -1787,6 +1812,12 @@ func (m *ActiveRooms) SizeVT() (n int) {
 			l += protohelpers.SizeOfVarint(uint64(e))
 		}
 		n += 1 + protohelpers.SizeOfVarint(uint64(l)) + l
+	}
+	if m.UsualKept != 0 {
+		n += 1 + protohelpers.SizeOfVarint(uint64(m.UsualKept))
+	}
+	if m.ByStrangersKept != 0 {
+		n += 1 + protohelpers.SizeOfVarint(uint64(m.ByStrangersKept))
 	}
 	n += len(m.unknownFields)
 	return n
@@ -3431,6 +3462,26 @@ func (m *Room) UnmarshalVT(dAtA []byte) error {
 				}
 			}
 			m.HadAudience = bool(v != 0)
+		case 24:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field ArchivedForAll", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.ArchivedForAll = bool(v != 0)
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
@@ -3709,6 +3760,44 @@ func (m *ActiveRooms) UnmarshalVT(dAtA []byte) error {
 				}
 			} else {
 				return fmt.Errorf("proto: wrong wireType = %d for field Large", wireType)
+			}
+		case 4:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field UsualKept", wireType)
+			}
+			m.UsualKept = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.UsualKept |= uint32(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 5:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field ByStrangersKept", wireType)
+			}
+			m.ByStrangersKept = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.ByStrangersKept |= uint32(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
 			}
 		default:
 			iNdEx = preIndex
