@@ -1603,7 +1603,10 @@ type ImportedUser struct {
 	LoginTime *timestamppb.Timestamp `protobuf:"bytes,14,opt,name=login_time,json=loginTime,proto3" json:"login_time,omitempty"`
 	// The names of up to 1,000 users whom the user blocks. Users without an
 	// account are skipped. Each block is applied only once.
-	Blocked       []string `protobuf:"bytes,15,rep,name=blocked,proto3" json:"blocked,omitempty"`
+	Blocked []string `protobuf:"bytes,15,rep,name=blocked,proto3" json:"blocked,omitempty"`
+	// See raftchat.v1.GetOwnAccountResponse.storage_key. With it, the user can
+	// still read the drafts on their devices. It needs feature level 3.
+	StorageKey    []byte `protobuf:"bytes,16,opt,name=storage_key,json=storageKey,proto3" json:"storage_key,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1739,6 +1742,13 @@ func (x *ImportedUser) GetLoginTime() *timestamppb.Timestamp {
 func (x *ImportedUser) GetBlocked() []string {
 	if x != nil {
 		return x.Blocked
+	}
+	return nil
+}
+
+func (x *ImportedUser) GetStorageKey() []byte {
+	if x != nil {
+		return x.StorageKey
 	}
 	return nil
 }
@@ -2752,7 +2762,7 @@ const file_raftchat_admin_v1_host_proto_rawDesc = "" +
 	"\x15notification_settings\x18\t \x01(\v2!.raftchat.v1.NotificationSettingsR\x14notificationSettings\x12\x1a\n" +
 	"\barchived\x18\n" +
 	" \x01(\bR\barchived\x12\x16\n" +
-	"\x06hidden\x18\v \x03(\tR\x06hidden\"\xb5\x04\n" +
+	"\x06hidden\x18\v \x03(\tR\x06hidden\"\xdb\x04\n" +
 	"\fImportedUser\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1b\n" +
 	"\tsource_id\x18\x02 \x01(\tR\bsourceId\x12\x18\n" +
@@ -2772,7 +2782,9 @@ const file_raftchat_admin_v1_host_proto_rawDesc = "" +
 	"createTime\x129\n" +
 	"\n" +
 	"login_time\x18\x0e \x01(\v2\x1a.google.protobuf.TimestampR\tloginTime\x12\x18\n" +
-	"\ablocked\x18\x0f \x03(\tR\ablocked\"\xb5\x05\n" +
+	"\ablocked\x18\x0f \x03(\tR\ablocked\x12$\n" +
+	"\vstorage_key\x18\x10 \x01(\fB\x03\x80\x01\x01R\n" +
+	"storageKey\"\xb5\x05\n" +
 	"\x0fImportedMessage\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
 	"\x06sender\x18\x02 \x01(\tR\x06sender\x12;\n" +

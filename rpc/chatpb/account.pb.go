@@ -1656,7 +1656,13 @@ func (*GetOwnAccountRequest) Descriptor() ([]byte, []int) {
 type GetOwnAccountResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// With privacy and operator.
-	Account       *Account `protobuf:"bytes,1,opt,name=account,proto3" json:"account,omitempty"`
+	Account *Account `protobuf:"bytes,1,opt,name=account,proto3" json:"account,omitempty"`
+	// 32 secret bytes, with which a client can encrypt what it stores on a device,
+	// such as drafts. Keep the key only in memory, so that nobody can read that
+	// data after the login has ended. All sessions of an account get the same key,
+	// and a new account with the same name gets another. It is empty below feature
+	// level 3.
+	StorageKey    []byte `protobuf:"bytes,2,opt,name=storage_key,json=storageKey,proto3" json:"storage_key,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1694,6 +1700,13 @@ func (*GetOwnAccountResponse) Descriptor() ([]byte, []int) {
 func (x *GetOwnAccountResponse) GetAccount() *Account {
 	if x != nil {
 		return x.Account
+	}
+	return nil
+}
+
+func (x *GetOwnAccountResponse) GetStorageKey() []byte {
+	if x != nil {
+		return x.StorageKey
 	}
 	return nil
 }
@@ -2582,9 +2595,11 @@ const file_raftchat_v1_account_proto_rawDesc = "" +
 	"\x14ListAccountsResponse\x120\n" +
 	"\baccounts\x18\x01 \x03(\v2\x14.raftchat.v1.AccountR\baccounts\x12&\n" +
 	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\x16\n" +
-	"\x14GetOwnAccountRequest\"G\n" +
+	"\x14GetOwnAccountRequest\"m\n" +
 	"\x15GetOwnAccountResponse\x12.\n" +
-	"\aaccount\x18\x01 \x01(\v2\x14.raftchat.v1.AccountR\aaccount\"/\n" +
+	"\aaccount\x18\x01 \x01(\v2\x14.raftchat.v1.AccountR\aaccount\x12$\n" +
+	"\vstorage_key\x18\x02 \x01(\fB\x03\x80\x01\x01R\n" +
+	"storageKey\"/\n" +
 	"\x17BatchGetAccountsRequest\x12\x14\n" +
 	"\x05names\x18\x01 \x03(\tR\x05names\"L\n" +
 	"\x18BatchGetAccountsResponse\x120\n" +

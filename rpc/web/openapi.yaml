@@ -3788,6 +3788,15 @@ definitions:
       account:
         $ref: '#/definitions/Account'
         description: With privacy and operator.
+      storageKey:
+        type: string
+        format: byte
+        description: |-
+          32 secret bytes, with which a client can encrypt what it stores on a device,
+          such as drafts. Keep the key only in memory, so that nobody can read that
+          data after the login has ended. All sessions of an account get the same key,
+          and a new account with the same name gets another. It is empty below feature
+          level 3.
   GetRoomRequest:
     type: object
     properties:
@@ -4366,6 +4375,12 @@ definitions:
         description: |-
           The names of up to 1,000 users whom the user blocks. Users without an
           account are skipped. Each block is applied only once.
+      storageKey:
+        type: string
+        format: byte
+        description: |-
+          See raftchat.v1.GetOwnAccountResponse.storage_key. With it, the user can
+          still read the drafts on their devices. It needs feature level 3.
     description: |-
       ImportedUser is an account of another cluster. Most fields are those of
       raftchat.v1.Account.

@@ -4871,7 +4871,9 @@ type RaiseLevel struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Level uint32                 `protobuf:"varint,1,opt,name=level,proto3" json:"level,omitempty"`
 	// Random number of IDs that the cluster skips when it reaches level 3.
-	SkippedIds    uint64 `protobuf:"varint,2,opt,name=skipped_ids,json=skippedIds,proto3" json:"skipped_ids,omitempty"`
+	SkippedIds uint64 `protobuf:"varint,2,opt,name=skipped_ids,json=skippedIds,proto3" json:"skipped_ids,omitempty"`
+	// Random value of 32 bytes, which becomes the record StorageSecret then.
+	StorageSecret []byte `protobuf:"bytes,3,opt,name=storage_secret,json=storageSecret,proto3" json:"storage_secret,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4918,6 +4920,13 @@ func (x *RaiseLevel) GetSkippedIds() uint64 {
 		return x.SkippedIds
 	}
 	return 0
+}
+
+func (x *RaiseLevel) GetStorageSecret() []byte {
+	if x != nil {
+		return x.StorageSecret
+	}
+	return nil
 }
 
 // RecordStateHash records the hash of the state, so that the nodes can compare
@@ -7083,7 +7092,9 @@ type ImportMessages_Account struct {
 	LoginTimeMs         int64       `protobuf:"varint,14,opt,name=login_time_ms,json=loginTimeMs,proto3" json:"login_time_ms,omitempty"`
 	// Canonical names of the users whom the user blocks. They also apply to an
 	// existing account.
-	Blocked       []string `protobuf:"bytes,15,rep,name=blocked,proto3" json:"blocked,omitempty"`
+	Blocked []string `protobuf:"bytes,15,rep,name=blocked,proto3" json:"blocked,omitempty"`
+	// See Profile.storage_key. It has 32 bytes, or none.
+	StorageKey    []byte `protobuf:"bytes,16,opt,name=storage_key,json=storageKey,proto3" json:"storage_key,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -7219,6 +7230,13 @@ func (x *ImportMessages_Account) GetLoginTimeMs() int64 {
 func (x *ImportMessages_Account) GetBlocked() []string {
 	if x != nil {
 		return x.Blocked
+	}
+	return nil
+}
+
+func (x *ImportMessages_Account) GetStorageKey() []byte {
+	if x != nil {
+		return x.StorageKey
 	}
 	return nil
 }
@@ -7648,7 +7666,7 @@ const file_raftchat_fsm_v1_entry_proto_rawDesc = "" +
 	"\trequester\x18\n" +
 	" \x01(\x04H\x00R\trequester\x88\x01\x01B\f\n" +
 	"\n" +
-	"_requester\"\xa9\x15\n" +
+	"_requester\"\xca\x15\n" +
 	"\x0eImportMessages\x12\x12\n" +
 	"\x04room\x18\x01 \x01(\x04R\x04room\x12\x19\n" +
 	"\broom_key\x18\x02 \x01(\tR\aroomKey\x12\x12\n" +
@@ -7690,7 +7708,7 @@ const file_raftchat_fsm_v1_entry_proto_rawDesc = "" +
 	"\bsettings\x18\t \x01(\v2%.raftchat.fsm.v1.NotificationSettingsR\bsettings\x12\x1a\n" +
 	"\barchived\x18\n" +
 	" \x01(\bR\barchived\x12\x16\n" +
-	"\x06hidden\x18\v \x03(\x06R\x06hidden\x1a\x97\x04\n" +
+	"\x06hidden\x18\v \x03(\x06R\x06hidden\x1a\xb8\x04\n" +
 	"\aAccount\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\rR\x04user\x12\x18\n" +
 	"\adeleted\x18\x02 \x01(\bR\adeleted\x120\n" +
@@ -7708,7 +7726,9 @@ const file_raftchat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x13reject_new_contacts\x18\f \x01(\bR\x11rejectNewContacts\x12$\n" +
 	"\x0ecreate_time_ms\x18\r \x01(\x03R\fcreateTimeMs\x12\"\n" +
 	"\rlogin_time_ms\x18\x0e \x01(\x03R\vloginTimeMs\x12\x18\n" +
-	"\ablocked\x18\x0f \x03(\tR\ablocked\x1a\x8d\x01\n" +
+	"\ablocked\x18\x0f \x03(\tR\ablocked\x12\x1f\n" +
+	"\vstorage_key\x18\x10 \x01(\fR\n" +
+	"storageKey\x1a\x8d\x01\n" +
 	"\x04User\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n" +
 	"\bskeleton\x18\x02 \x01(\tR\bskeleton\x12!\n" +
@@ -8039,12 +8059,13 @@ const file_raftchat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x04seqs\x18\x02 \x03(\x04R\x04seqs\"0\n" +
 	"\bMarkRead\x12\x12\n" +
 	"\x04room\x18\x01 \x01(\x04R\x04room\x12\x10\n" +
-	"\x03seq\x18\x02 \x01(\x04R\x03seq\"C\n" +
+	"\x03seq\x18\x02 \x01(\x04R\x03seq\"j\n" +
 	"\n" +
 	"RaiseLevel\x12\x14\n" +
 	"\x05level\x18\x01 \x01(\rR\x05level\x12\x1f\n" +
 	"\vskipped_ids\x18\x02 \x01(\x04R\n" +
-	"skippedIds\"\x11\n" +
+	"skippedIds\x12%\n" +
+	"\x0estorage_secret\x18\x03 \x01(\fR\rstorageSecret\"\x11\n" +
 	"\x0fRecordStateHash\"7\n" +
 	"\vVerifyState\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x12\n" +

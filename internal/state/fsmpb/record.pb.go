@@ -792,6 +792,9 @@ type Profile struct {
 	// Time in the operation ID of the newest command that has disabled the
 	// account; see operation_order.go.
 	DisableTimeMs int64 `protobuf:"varint,13,opt,name=disable_time_ms,json=disableTimeMs,proto3" json:"disable_time_ms,omitempty"`
+	// The storage key that an imported account had at its source. Other accounts
+	// have a derived key; see account_storagekey.go.
+	StorageKey    []byte `protobuf:"bytes,14,opt,name=storage_key,json=storageKey,proto3" json:"storage_key,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -915,6 +918,13 @@ func (x *Profile) GetDisableTimeMs() int64 {
 		return x.DisableTimeMs
 	}
 	return 0
+}
+
+func (x *Profile) GetStorageKey() []byte {
+	if x != nil {
+		return x.StorageKey
+	}
+	return nil
 }
 
 // Usage counts what an account or a pool of accounts stores.
@@ -4277,7 +4287,7 @@ const file_raftchat_fsm_v1_record_proto_rawDesc = "" +
 	"\x05owner\x18\x03 \x01(\x04R\x05owner\x12\x14\n" +
 	"\x05payer\x18\x04 \x01(\x04R\x05payer\x12+\n" +
 	"\x11erasable_accounts\x18\x05 \x03(\x04R\x10erasableAccountsB\x11\n" +
-	"\x0f_delete_time_ms\"\xd6\x03\n" +
+	"\x0f_delete_time_ms\"\xf7\x03\n" +
 	"\aProfile\x12!\n" +
 	"\fdisplay_name\x18\x01 \x01(\tR\vdisplayName\x12\x1d\n" +
 	"\n" +
@@ -4294,7 +4304,9 @@ const file_raftchat_fsm_v1_record_proto_rawDesc = "" +
 	" \x03(\rR\rloginNetworks\x123\n" +
 	"\x16display_name_from_host\x18\v \x01(\bR\x13displayNameFromHost\x12(\n" +
 	"\x10avatar_from_host\x18\f \x01(\bR\x0eavatarFromHost\x12&\n" +
-	"\x0fdisable_time_ms\x18\r \x01(\x03R\rdisableTimeMs\"\xe8\x01\n" +
+	"\x0fdisable_time_ms\x18\r \x01(\x03R\rdisableTimeMs\x12\x1f\n" +
+	"\vstorage_key\x18\x0e \x01(\fR\n" +
+	"storageKey\"\xe8\x01\n" +
 	"\x05Usage\x12!\n" +
 	"\frecord_bytes\x18\x01 \x01(\x03R\vrecordBytes\x12\x10\n" +
 	"\x03day\x18\x02 \x01(\x03R\x03day\x12\x1b\n" +
