@@ -1945,8 +1945,8 @@ func (x *GetSettingsResponse) GetStoresFiles() bool {
 }
 
 // UpdateSettingsRequest has new values for the fields of raftchat.v1.Settings.
-// A field that is not set does not change. Each duration is 0 or at least a
-// minute.
+// A field that is not set does not change. Each duration is 0, or from a minute
+// to 292 years.
 type UpdateSettingsRequest struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
 	OperationId string                 `protobuf:"bytes,1,opt,name=operation_id,json=operationId,proto3" json:"operation_id,omitempty"`

@@ -163,8 +163,8 @@ type AdminServiceClient interface {
 	// Retry: safe.
 	ReleaseName(ctx context.Context, in *ReleaseNameRequest, opts ...grpc.CallOption) (*ReleaseNameResponse, error)
 	// ListRooms lists all rooms, or the rooms of one user, oldest first. Both
-	// lists include direct rooms. The rooms whose whole key, name or display name
-	// is the pattern come before the other matches.
+	// lists include direct rooms. The rooms whose ID, whole key, name or display
+	// name is the pattern come before the other matches.
 	//
 	// Reasons: NO_SUCH_USER (NOT_FOUND).
 	ListRooms(ctx context.Context, in *ListRoomsRequest, opts ...grpc.CallOption) (*ListRoomsResponse, error)
@@ -550,8 +550,8 @@ type AdminServiceServer interface {
 	// Retry: safe.
 	ReleaseName(context.Context, *ReleaseNameRequest) (*ReleaseNameResponse, error)
 	// ListRooms lists all rooms, or the rooms of one user, oldest first. Both
-	// lists include direct rooms. The rooms whose whole key, name or display name
-	// is the pattern come before the other matches.
+	// lists include direct rooms. The rooms whose ID, whole key, name or display
+	// name is the pattern come before the other matches.
 	//
 	// Reasons: NO_SUCH_USER (NOT_FOUND).
 	ListRooms(context.Context, *ListRoomsRequest) (*ListRoomsResponse, error)

@@ -2722,7 +2722,12 @@ type ReportMessageRequest struct {
 	RoomId      string                 `protobuf:"bytes,2,opt,name=room_id,json=roomId,proto3" json:"room_id,omitempty"`
 	Seq         uint64                 `protobuf:"varint,3,opt,name=seq,proto3" json:"seq,omitempty"`
 	// At most 1,024 bytes. It may be empty.
-	Reason        string `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
+	Reason string `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
+	// Instead of seq: report the newest message of this user among the last
+	// 10,000 of the room. A caller who blocks the user cannot list that message.
+	// If the user has written again, a retry fails with OPERATION_MISMATCH, which
+	// means that the first attempt has arrived.
+	Sender        string `protobuf:"bytes,5,opt,name=sender,proto3" json:"sender,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2781,6 +2786,13 @@ func (x *ReportMessageRequest) GetSeq() uint64 {
 func (x *ReportMessageRequest) GetReason() string {
 	if x != nil {
 		return x.Reason
+	}
+	return ""
+}
+
+func (x *ReportMessageRequest) GetSender() string {
+	if x != nil {
+		return x.Sender
 	}
 	return ""
 }
@@ -3404,12 +3416,13 @@ const file_raftchat_v1_message_proto_rawDesc = "" +
 	"\aroom_id\x18\x02 \x01(\tR\x06roomId\x12\x10\n" +
 	"\x03seq\x18\x03 \x01(\x04R\x03seq\x12\x16\n" +
 	"\x06remove\x18\x04 \x01(\bR\x06remove\"\x15\n" +
-	"\x13SaveMessageResponse\"|\n" +
+	"\x13SaveMessageResponse\"\x94\x01\n" +
 	"\x14ReportMessageRequest\x12!\n" +
 	"\foperation_id\x18\x01 \x01(\tR\voperationId\x12\x17\n" +
 	"\aroom_id\x18\x02 \x01(\tR\x06roomId\x12\x10\n" +
 	"\x03seq\x18\x03 \x01(\x04R\x03seq\x12\x16\n" +
-	"\x06reason\x18\x04 \x01(\tR\x06reason\"\x17\n" +
+	"\x06reason\x18\x04 \x01(\tR\x06reason\x12\x16\n" +
+	"\x06sender\x18\x05 \x01(\tR\x06sender\"\x17\n" +
 	"\x15ReportMessageResponse\"\xac\x01\n" +
 	"\x06Report\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1a\n" +

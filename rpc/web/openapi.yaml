@@ -2326,8 +2326,8 @@ paths:
     post:
       summary: |-
         ListRooms lists all rooms, or the rooms of one user, oldest first. Both
-        lists include direct rooms. The rooms whose whole key, name or display name
-        is the pattern come before the other matches.
+        lists include direct rooms. The rooms whose ID, whole key, name or display
+        name is the pattern come before the other matches.
       description: 'Reasons: NO_SUCH_USER (NOT_FOUND).'
       operationId: AdminService_ListRooms
       responses:
@@ -2573,8 +2573,8 @@ paths:
         - name: body
           description: |-
             UpdateSettingsRequest has new values for the fields of raftchat.v1.Settings.
-            A field that is not set does not change. Each duration is 0 or at least a
-            minute.
+            A field that is not set does not change. Each duration is 0, or from a minute
+            to 292 years.
           in: body
           required: true
           schema:
@@ -5325,6 +5325,13 @@ definitions:
       reason:
         type: string
         description: At most 1,024 bytes. It may be empty.
+      sender:
+        type: string
+        description: |-
+          Instead of seq: report the newest message of this user among the last
+          10,000 of the room. A caller who blocks the user cannot list that message.
+          If the user has written again, a retry fails with OPERATION_MISMATCH, which
+          means that the first attempt has arrived.
   ReportMessageResponse:
     type: object
   ResolveReportRequest:
@@ -6222,8 +6229,8 @@ definitions:
         description: Confirms that a shorter backup_window, or 0, deletes data permanently.
     description: |-
       UpdateSettingsRequest has new values for the fields of raftchat.v1.Settings.
-      A field that is not set does not change. Each duration is 0 or at least a
-      minute.
+      A field that is not set does not change. Each duration is 0, or from a minute
+      to 292 years.
   UpdateSettingsResponse:
     type: object
     properties:

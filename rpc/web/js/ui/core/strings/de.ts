@@ -456,6 +456,11 @@ export default {
   reportBlock: "{name} auch blockieren",
   reportAction: "Melden",
   reportLimit: "Sie haben heute zu viele Meldungen gesendet. Versuchen Sie es morgen wieder.",
+  reportUserItem: "{name} melden…",
+  reportUserText:
+    "Die Admins erhalten Ihren Namen, die letzte Nachricht dieser Person und die umgebenden Nachrichten. Die Person wird nicht benachrichtigt.",
+  reportNothing:
+    "Es wurde keine aktuelle Nachricht dieser Person gefunden. Melden Sie die Person in der Mitgliederliste des Raums, in dem sie geschrieben hat.",
   reportSent: "Ihre Meldung wurde gesendet",
   blockItem: "{name} blockieren…",
   blockTitle: "{name} blockieren?",
@@ -487,14 +492,19 @@ export default {
   mayStillHappen:
     "Die Anfrage ist vielleicht schon angekommen und kann noch wirksam werden. Prüfen Sie das Ergebnis, sobald Sie wieder verbunden sind.",
   passwordChanged: "Ihr Passwort wurde geändert.",
+  fieldTooLong: "„{field}“ ist zu lang. Kürzen Sie den Text und versuchen Sie es erneut.",
   invalidName:
-    "Dieser Name ist nicht möglich. Wählen Sie einen anderen, mit Buchstaben und Ziffern aus nur einer Schrift.",
+    "Dieser Name ist nicht möglich. Wählen Sie einen anderen, mit Buchstaben und Ziffern aus einem Alphabet und ohne Leerzeichen.",
   invalidPassword:
     "Dieses Passwort ist zu kurz oder zu leicht zu erraten. Wählen Sie mehrere Wörter ohne Zusammenhang.",
+  invalidSearch: "Suchen Sie nach einem Wort oder wenigen Wörtern.",
   invalidValue: "Eine Eingabe ist zu lang oder ungültig. Ändern Sie sie, und versuchen Sie es erneut.",
   notLoaded:
     "Dieser Teil des Chats konnte nicht geladen werden. Versuchen Sie es erneut, oder laden Sie die Seite neu.",
+  shortPassword: "Dieses Passwort ist zu kurz. Verwenden Sie mindestens 8 Zeichen.",
+  unexpectedError: "Das hat nicht geklappt. Versuchen Sie es später erneut oder wenden Sie sich an einen Admin.",
   unreachable: "Der Chat ist gerade nicht erreichbar. Versuchen Sie es erneut.",
+  wrongPassword: "Das Passwort ist falsch.",
   ACCOUNT_DISABLED: "Ein Admin hat dieses Konto deaktiviert.",
   BAD_CREDENTIALS: "Benutzername oder Passwort ist falsch.",
   CHANGED_ELSEWHERE: "Das wurde inzwischen an anderer Stelle geändert.",
@@ -525,5 +535,6 @@ export default {
   TLS_REQUIRED: "Diese Verbindung ist nicht verschlüsselt. Öffnen Sie die Seite mit https.",
   TOO_LATE:
     "Diese Nachricht ist für diese Änderung zu alt. Senden Sie eine neue, oder bitten Sie einen Moderator oder Admin, sie zu löschen.",
+  UPGRADE_NEEDED: "Für diese Funktion muss der Chat aktualisiert werden. Wenden Sie sich an einen Admin.",
   UNAUTHENTICATED: "Sie wurden abgemeldet. Melden Sie sich erneut an.",
 } satisfies Record<string, Text>;

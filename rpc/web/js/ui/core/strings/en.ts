@@ -449,6 +449,11 @@ export const en = {
   reportBlock: "Also block {name}",
   reportAction: "Report",
   reportLimit: "You have sent too many reports today. Try again tomorrow.",
+  reportUserItem: "Report {name}…",
+  reportUserText:
+    "The admins will receive your name, this person’s latest message and the messages around it. This person will not be notified.",
+  reportNothing:
+    "No recent message from this person was found. Report them from the member list of the room where they wrote.",
   reportSent: "Report sent",
   blockItem: "Block {name}…",
   blockTitle: "Block {name}?",
@@ -479,11 +484,17 @@ export const en = {
   mayStillHappen:
     "The request may already have arrived, so it may still take effect. Check the result when you are connected again.",
   passwordChanged: "Your password was changed.",
-  invalidName: "This name cannot be used. Choose another one, with letters and numbers from one alphabet.",
+  fieldTooLong: "“{field}” is too long. Shorten it, and try again.",
+  invalidName:
+    "This name cannot be used. Choose another one, with letters and numbers from one alphabet and no spaces.",
   invalidPassword: "This password is too short or too easy to guess. Choose several unrelated words.",
+  invalidSearch: "Search for one word or a few words.",
   invalidValue: "A field is too long or not valid. Change it, and try again.",
   notLoaded: "This part of the chat could not be loaded. Try again, or reload the page.",
+  shortPassword: "This password is too short. Use at least 8 characters.",
+  unexpectedError: "This did not work. Try again later, or tell an admin.",
   unreachable: "Cannot connect to the chat. Try again.",
+  wrongPassword: "Incorrect password.",
   ACCOUNT_DISABLED: "An admin has deactivated this account.",
   BAD_CREDENTIALS: "Incorrect username or password.",
   CHANGED_ELSEWHERE: "It was changed somewhere else in the meantime.",
@@ -511,5 +522,6 @@ export const en = {
   SLOW_DOWN: "This room is in slow mode. Wait a moment before you send again.",
   TLS_REQUIRED: "This connection is not encrypted. Open the page with https.",
   TOO_LATE: "This message is too old to change. Send a new one, or ask a moderator or an admin to delete it.",
+  UPGRADE_NEEDED: "This feature needs an update of the chat. Ask an admin.",
   UNAUTHENTICATED: "You were logged out. Log in again.",
 };

@@ -466,6 +466,11 @@ export default {
   reportBlock: "Bloquear también a {name}",
   reportAction: "Denunciar",
   reportLimit: "Has enviado demasiadas denuncias hoy. Inténtalo de nuevo mañana.",
+  reportUserItem: "Denunciar a {name}…",
+  reportUserText:
+    "Los administradores recibirán tu nombre, el último mensaje de esta persona y los mensajes cercanos. No se avisará a esta persona.",
+  reportNothing:
+    "No se encontró ningún mensaje reciente de esta persona. Denúnciala desde la lista de miembros de la sala en la que escribió.",
   reportSent: "Denuncia enviada",
   blockItem: "Bloquear a {name}…",
   blockTitle: "¿Bloquear a {name}?",
@@ -496,12 +501,17 @@ export default {
   mayStillHappen:
     "Es posible que la solicitud ya haya llegado y aún se aplique. Comprueba el resultado cuando vuelvas a tener conexión.",
   passwordChanged: "Se cambió tu contraseña.",
-  invalidName: "No se puede usar este nombre. Elige otro, con letras y números de un solo alfabeto.",
+  fieldTooLong: "«{field}» es demasiado largo. Acórtalo y vuelve a intentarlo.",
+  invalidName: "No se puede usar este nombre. Elige otro, con letras y números de un solo alfabeto y sin espacios.",
   invalidPassword:
     "Esta contraseña es demasiado corta o fácil de adivinar. Elige varias palabras sin relación entre sí.",
+  invalidSearch: "Busca una palabra o unas pocas palabras.",
   invalidValue: "Un dato es demasiado largo o no es válido. Cámbialo e inténtalo de nuevo.",
   notLoaded: "No se pudo cargar esta parte del chat. Inténtalo de nuevo o recarga la página.",
+  shortPassword: "Esta contraseña es demasiado corta. Usa al menos 8 caracteres.",
+  unexpectedError: "No ha funcionado. Inténtalo más tarde o avisa a un administrador.",
   unreachable: "No se puede conectar con el chat en este momento. Inténtalo de nuevo.",
+  wrongPassword: "Contraseña incorrecta.",
   ACCOUNT_DISABLED: "Un administrador ha desactivado esta cuenta.",
   BAD_CREDENTIALS: "El nombre de usuario o la contraseña son incorrectos.",
   CHANGED_ELSEWHERE: "Mientras tanto, se cambió en otro lugar.",
@@ -530,5 +540,6 @@ export default {
   TLS_REQUIRED: "Esta conexión no está cifrada. Abre la página con https.",
   TOO_LATE:
     "Este mensaje es demasiado antiguo para este cambio. Envía uno nuevo o pide a un moderador o administrador que lo elimine.",
+  UPGRADE_NEEDED: "Esta función requiere actualizar el chat. Consulta a un administrador.",
   UNAUTHENTICATED: "Tu sesión ha finalizado. Vuelve a iniciar sesión.",
 } satisfies Record<string, Text>;

@@ -472,6 +472,11 @@ export default {
   reportBlock: "Bloquer aussi {name}",
   reportAction: "Signaler",
   reportLimit: "Vous avez envoyé trop de signalements aujourd’hui. Réessayez demain.",
+  reportUserItem: "Signaler {name}…",
+  reportUserText:
+    "Les administrateurs recevront votre nom, le dernier message de cette personne et les messages qui l’entourent. Cette personne ne sera pas avertie.",
+  reportNothing:
+    "Aucun message récent de cette personne n’a été trouvé. Signalez-la depuis la liste des membres du salon où elle a écrit.",
   reportSent: "Signalement envoyé",
   blockItem: "Bloquer {name}…",
   blockTitle: "Bloquer {name} ?",
@@ -502,13 +507,18 @@ export default {
   mayStillHappen:
     "La demande est peut-être déjà arrivée et peut encore prendre effet. Vérifiez le résultat au retour de la connexion.",
   passwordChanged: "Votre mot de passe a été modifié.",
+  fieldTooLong: "Le champ « {field} » est trop long. Raccourcissez-le et réessayez.",
   invalidName:
-    "Ce nom ne peut pas être utilisé. Choisissez-en un autre, avec des lettres et des chiffres d’un seul alphabet.",
+    "Ce nom ne peut pas être utilisé. Choisissez-en un autre, avec des lettres et des chiffres d’un seul alphabet et sans espaces.",
   invalidPassword:
     "Ce mot de passe est trop court ou trop facile à deviner. Choisissez plusieurs mots sans rapport entre eux.",
+  invalidSearch: "Recherchez un mot ou quelques mots.",
   invalidValue: "Une valeur saisie est trop longue ou non valide. Modifiez-la, puis réessayez.",
   notLoaded: "Impossible de charger cette partie du chat. Réessayez ou actualisez la page.",
+  shortPassword: "Ce mot de passe est trop court. Utilisez au moins 8 caractères.",
+  unexpectedError: "Cela n’a pas fonctionné. Réessayez plus tard ou prévenez un administrateur.",
   unreachable: "Le chat est inaccessible pour le moment. Réessayez.",
+  wrongPassword: "Mot de passe incorrect.",
   ACCOUNT_DISABLED: "Un administrateur a désactivé ce compte.",
   BAD_CREDENTIALS: "Nom d’utilisateur ou mot de passe incorrect.",
   CHANGED_ELSEWHERE: "Cela a été modifié ailleurs entre-temps.",
@@ -538,5 +548,6 @@ export default {
   TLS_REQUIRED: "Cette connexion n’est pas chiffrée. Ouvrez la page en https.",
   TOO_LATE:
     "Ce message est trop ancien pour cette modification. Envoyez-en un nouveau ou demandez à un modérateur ou à un administrateur de le supprimer.",
+  UPGRADE_NEEDED: "Cette fonction nécessite une mise à jour du chat. Contactez un administrateur.",
   UNAUTHENTICATED: "Votre session a pris fin. Reconnectez-vous.",
 } satisfies Record<string, Text>;

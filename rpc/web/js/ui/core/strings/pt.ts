@@ -466,6 +466,11 @@ export default {
   reportBlock: "Bloquear também {name}",
   reportAction: "Denunciar",
   reportLimit: "Você enviou denúncias demais hoje. Tente novamente amanhã.",
+  reportUserItem: "Denunciar {name}…",
+  reportUserText:
+    "Os administradores receberão seu nome, a última mensagem desta pessoa e as mensagens próximas. A pessoa não será avisada.",
+  reportNothing:
+    "Nenhuma mensagem recente desta pessoa foi encontrada. Denuncie-a na lista de membros da sala em que ela escreveu.",
   reportSent: "Denúncia enviada",
   blockItem: "Bloquear {name}…",
   blockTitle: "Bloquear {name}?",
@@ -496,11 +501,16 @@ export default {
   mayStillHappen:
     "A solicitação pode já ter chegado e ainda ser aplicada. Confira o resultado quando a conexão voltar.",
   passwordChanged: "Sua senha foi alterada.",
-  invalidName: "Não é possível usar este nome. Escolha outro, com letras e números de um único alfabeto.",
+  fieldTooLong: "“{field}” é longo demais. Encurte o texto e tente novamente.",
+  invalidName: "Este nome não pode ser usado. Escolha outro, com letras e números de um só alfabeto e sem espaços.",
   invalidPassword: "Esta senha é muito curta ou fácil de adivinhar. Escolha várias palavras sem relação entre si.",
+  invalidSearch: "Pesquise uma palavra ou poucas palavras.",
   invalidValue: "Um campo é longo demais ou inválido. Corrija-o e tente novamente.",
   notLoaded: "Não foi possível carregar esta parte do chat. Tente novamente ou recarregue a página.",
+  shortPassword: "Esta senha é curta demais. Use pelo menos 8 caracteres.",
+  unexpectedError: "Não funcionou. Tente novamente mais tarde ou avise um administrador.",
   unreachable: "Não é possível conectar ao chat no momento. Tente novamente.",
+  wrongPassword: "Senha incorreta.",
   ACCOUNT_DISABLED: "Um administrador desativou esta conta.",
   BAD_CREDENTIALS: "Nome de usuário ou senha incorretos.",
   CHANGED_ELSEWHERE: "Isso foi alterado em outro lugar nesse meio-tempo.",
@@ -529,5 +539,6 @@ export default {
   TLS_REQUIRED: "Esta conexão não é criptografada. Abra a página com https.",
   TOO_LATE:
     "Esta mensagem é antiga demais para essa alteração. Envie uma nova ou peça a um moderador ou administrador que a exclua.",
+  UPGRADE_NEEDED: "Este recurso precisa de uma atualização do chat. Fale com um administrador.",
   UNAUTHENTICATED: "Sua sessão foi encerrada. Entre novamente.",
 } satisfies Record<string, Text>;

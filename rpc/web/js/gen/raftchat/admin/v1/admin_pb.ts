@@ -978,8 +978,8 @@ export const GetSettingsResponseSchema: GenMessage<GetSettingsResponse> = /*@__P
 
 /**
  * UpdateSettingsRequest has new values for the fields of raftchat.v1.Settings.
- * A field that is not set does not change. Each duration is 0 or at least a
- * minute.
+ * A field that is not set does not change. Each duration is 0, or from a minute
+ * to 292 years.
  *
  * @generated from message raftchat.admin.v1.UpdateSettingsRequest
  */
@@ -1325,8 +1325,8 @@ export const AdminService: GenService<{
   },
   /**
    * ListRooms lists all rooms, or the rooms of one user, oldest first. Both
-   * lists include direct rooms. The rooms whose whole key, name or display name
-   * is the pattern come before the other matches.
+   * lists include direct rooms. The rooms whose ID, whole key, name or display
+   * name is the pattern come before the other matches.
    *
    * Reasons: NO_SUCH_USER (NOT_FOUND).
    *
