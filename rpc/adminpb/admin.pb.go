@@ -1436,6 +1436,122 @@ func (*SetRoleResponse) Descriptor() ([]byte, []int) {
 	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{22}
 }
 
+// SetRecordKeepingRequest changes only the fields that are set.
+type SetRecordKeepingRequest struct {
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	OperationId string                 `protobuf:"bytes,1,opt,name=operation_id,json=operationId,proto3" json:"operation_id,omitempty"`
+	RoomId      string                 `protobuf:"bytes,2,opt,name=room_id,json=roomId,proto3" json:"room_id,omitempty"`
+	// False keeps no further versions. The existing ones stay.
+	KeepVersions *bool `protobuf:"varint,3,opt,name=keep_versions,json=keepVersions,proto3,oneof" json:"keep_versions,omitempty"`
+	// True also sets keep_versions, which stays set after the hold.
+	LegalHold     *bool `protobuf:"varint,4,opt,name=legal_hold,json=legalHold,proto3,oneof" json:"legal_hold,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SetRecordKeepingRequest) Reset() {
+	*x = SetRecordKeepingRequest{}
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[23]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SetRecordKeepingRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SetRecordKeepingRequest) ProtoMessage() {}
+
+func (x *SetRecordKeepingRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[23]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SetRecordKeepingRequest.ProtoReflect.Descriptor instead.
+func (*SetRecordKeepingRequest) Descriptor() ([]byte, []int) {
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{23}
+}
+
+func (x *SetRecordKeepingRequest) GetOperationId() string {
+	if x != nil {
+		return x.OperationId
+	}
+	return ""
+}
+
+func (x *SetRecordKeepingRequest) GetRoomId() string {
+	if x != nil {
+		return x.RoomId
+	}
+	return ""
+}
+
+func (x *SetRecordKeepingRequest) GetKeepVersions() bool {
+	if x != nil && x.KeepVersions != nil {
+		return *x.KeepVersions
+	}
+	return false
+}
+
+func (x *SetRecordKeepingRequest) GetLegalHold() bool {
+	if x != nil && x.LegalHold != nil {
+		return *x.LegalHold
+	}
+	return false
+}
+
+type SetRecordKeepingResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The room after the call, without the fields that depend on a user.
+	Room          *chatpb.Room `protobuf:"bytes,1,opt,name=room,proto3" json:"room,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SetRecordKeepingResponse) Reset() {
+	*x = SetRecordKeepingResponse{}
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[24]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SetRecordKeepingResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SetRecordKeepingResponse) ProtoMessage() {}
+
+func (x *SetRecordKeepingResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[24]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SetRecordKeepingResponse.ProtoReflect.Descriptor instead.
+func (*SetRecordKeepingResponse) Descriptor() ([]byte, []int) {
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{24}
+}
+
+func (x *SetRecordKeepingResponse) GetRoom() *chatpb.Room {
+	if x != nil {
+		return x.Room
+	}
+	return nil
+}
+
 type DeleteRoomRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	OperationId   string                 `protobuf:"bytes,1,opt,name=operation_id,json=operationId,proto3" json:"operation_id,omitempty"`
@@ -1446,7 +1562,7 @@ type DeleteRoomRequest struct {
 
 func (x *DeleteRoomRequest) Reset() {
 	*x = DeleteRoomRequest{}
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[23]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1458,7 +1574,7 @@ func (x *DeleteRoomRequest) String() string {
 func (*DeleteRoomRequest) ProtoMessage() {}
 
 func (x *DeleteRoomRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[23]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1471,7 +1587,7 @@ func (x *DeleteRoomRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteRoomRequest.ProtoReflect.Descriptor instead.
 func (*DeleteRoomRequest) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{23}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *DeleteRoomRequest) GetOperationId() string {
@@ -1496,7 +1612,7 @@ type DeleteRoomResponse struct {
 
 func (x *DeleteRoomResponse) Reset() {
 	*x = DeleteRoomResponse{}
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[24]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1508,7 +1624,7 @@ func (x *DeleteRoomResponse) String() string {
 func (*DeleteRoomResponse) ProtoMessage() {}
 
 func (x *DeleteRoomResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[24]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1521,7 +1637,7 @@ func (x *DeleteRoomResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteRoomResponse.ProtoReflect.Descriptor instead.
 func (*DeleteRoomResponse) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{24}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{26}
 }
 
 type DeleteMessagesRequest struct {
@@ -1540,7 +1656,7 @@ type DeleteMessagesRequest struct {
 
 func (x *DeleteMessagesRequest) Reset() {
 	*x = DeleteMessagesRequest{}
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[25]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1552,7 +1668,7 @@ func (x *DeleteMessagesRequest) String() string {
 func (*DeleteMessagesRequest) ProtoMessage() {}
 
 func (x *DeleteMessagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[25]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1565,7 +1681,7 @@ func (x *DeleteMessagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteMessagesRequest.ProtoReflect.Descriptor instead.
 func (*DeleteMessagesRequest) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{25}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *DeleteMessagesRequest) GetOperationId() string {
@@ -1604,7 +1720,7 @@ type DeleteMessagesResponse struct {
 
 func (x *DeleteMessagesResponse) Reset() {
 	*x = DeleteMessagesResponse{}
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[26]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1616,7 +1732,7 @@ func (x *DeleteMessagesResponse) String() string {
 func (*DeleteMessagesResponse) ProtoMessage() {}
 
 func (x *DeleteMessagesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[26]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1629,7 +1745,7 @@ func (x *DeleteMessagesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteMessagesResponse.ProtoReflect.Descriptor instead.
 func (*DeleteMessagesResponse) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{26}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{28}
 }
 
 type ListReportsRequest struct {
@@ -1644,7 +1760,7 @@ type ListReportsRequest struct {
 
 func (x *ListReportsRequest) Reset() {
 	*x = ListReportsRequest{}
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[27]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1656,7 +1772,7 @@ func (x *ListReportsRequest) String() string {
 func (*ListReportsRequest) ProtoMessage() {}
 
 func (x *ListReportsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[27]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1669,7 +1785,7 @@ func (x *ListReportsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListReportsRequest.ProtoReflect.Descriptor instead.
 func (*ListReportsRequest) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{27}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *ListReportsRequest) GetPageSize() int32 {
@@ -1704,7 +1820,7 @@ type ListReportsResponse struct {
 
 func (x *ListReportsResponse) Reset() {
 	*x = ListReportsResponse{}
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[28]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1716,7 +1832,7 @@ func (x *ListReportsResponse) String() string {
 func (*ListReportsResponse) ProtoMessage() {}
 
 func (x *ListReportsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[28]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1729,7 +1845,7 @@ func (x *ListReportsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListReportsResponse.ProtoReflect.Descriptor instead.
 func (*ListReportsResponse) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{28}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *ListReportsResponse) GetReports() []*ManagedReport {
@@ -1759,7 +1875,7 @@ type ResolveReportRequest struct {
 
 func (x *ResolveReportRequest) Reset() {
 	*x = ResolveReportRequest{}
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[29]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1771,7 +1887,7 @@ func (x *ResolveReportRequest) String() string {
 func (*ResolveReportRequest) ProtoMessage() {}
 
 func (x *ResolveReportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[29]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1784,7 +1900,7 @@ func (x *ResolveReportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResolveReportRequest.ProtoReflect.Descriptor instead.
 func (*ResolveReportRequest) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{29}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *ResolveReportRequest) GetOperationId() string {
@@ -1816,7 +1932,7 @@ type ResolveReportResponse struct {
 
 func (x *ResolveReportResponse) Reset() {
 	*x = ResolveReportResponse{}
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[30]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1828,7 +1944,7 @@ func (x *ResolveReportResponse) String() string {
 func (*ResolveReportResponse) ProtoMessage() {}
 
 func (x *ResolveReportResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[30]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1841,7 +1957,7 @@ func (x *ResolveReportResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResolveReportResponse.ProtoReflect.Descriptor instead.
 func (*ResolveReportResponse) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{30}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{32}
 }
 
 type GetSettingsRequest struct {
@@ -1852,7 +1968,7 @@ type GetSettingsRequest struct {
 
 func (x *GetSettingsRequest) Reset() {
 	*x = GetSettingsRequest{}
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[31]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1864,7 +1980,7 @@ func (x *GetSettingsRequest) String() string {
 func (*GetSettingsRequest) ProtoMessage() {}
 
 func (x *GetSettingsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[31]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1877,7 +1993,7 @@ func (x *GetSettingsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetSettingsRequest.ProtoReflect.Descriptor instead.
 func (*GetSettingsRequest) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{31}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{33}
 }
 
 type GetSettingsResponse struct {
@@ -1895,7 +2011,7 @@ type GetSettingsResponse struct {
 
 func (x *GetSettingsResponse) Reset() {
 	*x = GetSettingsResponse{}
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[32]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1907,7 +2023,7 @@ func (x *GetSettingsResponse) String() string {
 func (*GetSettingsResponse) ProtoMessage() {}
 
 func (x *GetSettingsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[32]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1920,7 +2036,7 @@ func (x *GetSettingsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetSettingsResponse.ProtoReflect.Descriptor instead.
 func (*GetSettingsResponse) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{32}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *GetSettingsResponse) GetSettings() *chatpb.Settings {
@@ -1984,7 +2100,7 @@ type UpdateSettingsRequest struct {
 
 func (x *UpdateSettingsRequest) Reset() {
 	*x = UpdateSettingsRequest{}
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[33]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1996,7 +2112,7 @@ func (x *UpdateSettingsRequest) String() string {
 func (*UpdateSettingsRequest) ProtoMessage() {}
 
 func (x *UpdateSettingsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[33]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2009,7 +2125,7 @@ func (x *UpdateSettingsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateSettingsRequest.ProtoReflect.Descriptor instead.
 func (*UpdateSettingsRequest) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{33}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *UpdateSettingsRequest) GetOperationId() string {
@@ -2115,7 +2231,7 @@ type UpdateSettingsResponse struct {
 
 func (x *UpdateSettingsResponse) Reset() {
 	*x = UpdateSettingsResponse{}
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[34]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2127,7 +2243,7 @@ func (x *UpdateSettingsResponse) String() string {
 func (*UpdateSettingsResponse) ProtoMessage() {}
 
 func (x *UpdateSettingsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[34]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2140,7 +2256,7 @@ func (x *UpdateSettingsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateSettingsResponse.ProtoReflect.Descriptor instead.
 func (*UpdateSettingsResponse) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{34}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *UpdateSettingsResponse) GetSettings() *chatpb.Settings {
@@ -2165,7 +2281,7 @@ type ListSinksRequest struct {
 
 func (x *ListSinksRequest) Reset() {
 	*x = ListSinksRequest{}
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[35]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2177,7 +2293,7 @@ func (x *ListSinksRequest) String() string {
 func (*ListSinksRequest) ProtoMessage() {}
 
 func (x *ListSinksRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[35]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2190,7 +2306,7 @@ func (x *ListSinksRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSinksRequest.ProtoReflect.Descriptor instead.
 func (*ListSinksRequest) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{35}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{37}
 }
 
 type ListSinksResponse struct {
@@ -2203,7 +2319,7 @@ type ListSinksResponse struct {
 
 func (x *ListSinksResponse) Reset() {
 	*x = ListSinksResponse{}
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[36]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2215,7 +2331,7 @@ func (x *ListSinksResponse) String() string {
 func (*ListSinksResponse) ProtoMessage() {}
 
 func (x *ListSinksResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[36]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2228,7 +2344,7 @@ func (x *ListSinksResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSinksResponse.ProtoReflect.Descriptor instead.
 func (*ListSinksResponse) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{36}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *ListSinksResponse) GetSinks() []*Sink {
@@ -2344,7 +2460,17 @@ const file_raftchat_admin_v1_admin_proto_rawDesc = "" +
 	"\x04user\x18\x03 \x01(\tR\x04user\x12+\n" +
 	"\x04role\x18\x04 \x01(\x0e2\x17.raftchat.v1.MemberRoleR\x04role\x12\x17\n" +
 	"\aend_ban\x18\x05 \x01(\bR\x06endBan\"\x11\n" +
-	"\x0fSetRoleResponse\"O\n" +
+	"\x0fSetRoleResponse\"\xc4\x01\n" +
+	"\x17SetRecordKeepingRequest\x12!\n" +
+	"\foperation_id\x18\x01 \x01(\tR\voperationId\x12\x17\n" +
+	"\aroom_id\x18\x02 \x01(\tR\x06roomId\x12(\n" +
+	"\rkeep_versions\x18\x03 \x01(\bH\x00R\fkeepVersions\x88\x01\x01\x12\"\n" +
+	"\n" +
+	"legal_hold\x18\x04 \x01(\bH\x01R\tlegalHold\x88\x01\x01B\x10\n" +
+	"\x0e_keep_versionsB\r\n" +
+	"\v_legal_hold\"A\n" +
+	"\x18SetRecordKeepingResponse\x12%\n" +
+	"\x04room\x18\x01 \x01(\v2\x11.raftchat.v1.RoomR\x04room\"O\n" +
 	"\x11DeleteRoomRequest\x12!\n" +
 	"\foperation_id\x18\x01 \x01(\tR\voperationId\x12\x17\n" +
 	"\aroom_id\x18\x02 \x01(\tR\x06roomId\"\x14\n" +
@@ -2437,7 +2563,7 @@ func file_raftchat_admin_v1_admin_proto_rawDescGZIP() []byte {
 	return file_raftchat_admin_v1_admin_proto_rawDescData
 }
 
-var file_raftchat_admin_v1_admin_proto_msgTypes = make([]protoimpl.MessageInfo, 37)
+var file_raftchat_admin_v1_admin_proto_msgTypes = make([]protoimpl.MessageInfo, 39)
 var file_raftchat_admin_v1_admin_proto_goTypes = []any{
 	(*ManagedAccount)(nil),              // 0: raftchat.admin.v1.ManagedAccount
 	(*ManagedReport)(nil),               // 1: raftchat.admin.v1.ManagedReport
@@ -2462,97 +2588,100 @@ var file_raftchat_admin_v1_admin_proto_goTypes = []any{
 	(*ListMembersResponse)(nil),         // 20: raftchat.admin.v1.ListMembersResponse
 	(*SetRoleRequest)(nil),              // 21: raftchat.admin.v1.SetRoleRequest
 	(*SetRoleResponse)(nil),             // 22: raftchat.admin.v1.SetRoleResponse
-	(*DeleteRoomRequest)(nil),           // 23: raftchat.admin.v1.DeleteRoomRequest
-	(*DeleteRoomResponse)(nil),          // 24: raftchat.admin.v1.DeleteRoomResponse
-	(*DeleteMessagesRequest)(nil),       // 25: raftchat.admin.v1.DeleteMessagesRequest
-	(*DeleteMessagesResponse)(nil),      // 26: raftchat.admin.v1.DeleteMessagesResponse
-	(*ListReportsRequest)(nil),          // 27: raftchat.admin.v1.ListReportsRequest
-	(*ListReportsResponse)(nil),         // 28: raftchat.admin.v1.ListReportsResponse
-	(*ResolveReportRequest)(nil),        // 29: raftchat.admin.v1.ResolveReportRequest
-	(*ResolveReportResponse)(nil),       // 30: raftchat.admin.v1.ResolveReportResponse
-	(*GetSettingsRequest)(nil),          // 31: raftchat.admin.v1.GetSettingsRequest
-	(*GetSettingsResponse)(nil),         // 32: raftchat.admin.v1.GetSettingsResponse
-	(*UpdateSettingsRequest)(nil),       // 33: raftchat.admin.v1.UpdateSettingsRequest
-	(*UpdateSettingsResponse)(nil),      // 34: raftchat.admin.v1.UpdateSettingsResponse
-	(*ListSinksRequest)(nil),            // 35: raftchat.admin.v1.ListSinksRequest
-	(*ListSinksResponse)(nil),           // 36: raftchat.admin.v1.ListSinksResponse
-	(*chatpb.Account)(nil),              // 37: raftchat.v1.Account
-	(*chatpb.Report)(nil),               // 38: raftchat.v1.Report
-	(*timestamppb.Timestamp)(nil),       // 39: google.protobuf.Timestamp
-	(*chatpb.Room)(nil),                 // 40: raftchat.v1.Room
-	(*durationpb.Duration)(nil),         // 41: google.protobuf.Duration
-	(chatpb.AccountKind)(0),             // 42: raftchat.v1.AccountKind
-	(chatpb.MemberRole)(0),              // 43: raftchat.v1.MemberRole
-	(*chatpb.Member)(nil),               // 44: raftchat.v1.Member
-	(*chatpb.Settings)(nil),             // 45: raftchat.v1.Settings
+	(*SetRecordKeepingRequest)(nil),     // 23: raftchat.admin.v1.SetRecordKeepingRequest
+	(*SetRecordKeepingResponse)(nil),    // 24: raftchat.admin.v1.SetRecordKeepingResponse
+	(*DeleteRoomRequest)(nil),           // 25: raftchat.admin.v1.DeleteRoomRequest
+	(*DeleteRoomResponse)(nil),          // 26: raftchat.admin.v1.DeleteRoomResponse
+	(*DeleteMessagesRequest)(nil),       // 27: raftchat.admin.v1.DeleteMessagesRequest
+	(*DeleteMessagesResponse)(nil),      // 28: raftchat.admin.v1.DeleteMessagesResponse
+	(*ListReportsRequest)(nil),          // 29: raftchat.admin.v1.ListReportsRequest
+	(*ListReportsResponse)(nil),         // 30: raftchat.admin.v1.ListReportsResponse
+	(*ResolveReportRequest)(nil),        // 31: raftchat.admin.v1.ResolveReportRequest
+	(*ResolveReportResponse)(nil),       // 32: raftchat.admin.v1.ResolveReportResponse
+	(*GetSettingsRequest)(nil),          // 33: raftchat.admin.v1.GetSettingsRequest
+	(*GetSettingsResponse)(nil),         // 34: raftchat.admin.v1.GetSettingsResponse
+	(*UpdateSettingsRequest)(nil),       // 35: raftchat.admin.v1.UpdateSettingsRequest
+	(*UpdateSettingsResponse)(nil),      // 36: raftchat.admin.v1.UpdateSettingsResponse
+	(*ListSinksRequest)(nil),            // 37: raftchat.admin.v1.ListSinksRequest
+	(*ListSinksResponse)(nil),           // 38: raftchat.admin.v1.ListSinksResponse
+	(*chatpb.Account)(nil),              // 39: raftchat.v1.Account
+	(*chatpb.Report)(nil),               // 40: raftchat.v1.Report
+	(*timestamppb.Timestamp)(nil),       // 41: google.protobuf.Timestamp
+	(*chatpb.Room)(nil),                 // 42: raftchat.v1.Room
+	(*durationpb.Duration)(nil),         // 43: google.protobuf.Duration
+	(chatpb.AccountKind)(0),             // 44: raftchat.v1.AccountKind
+	(chatpb.MemberRole)(0),              // 45: raftchat.v1.MemberRole
+	(*chatpb.Member)(nil),               // 46: raftchat.v1.Member
+	(*chatpb.Settings)(nil),             // 47: raftchat.v1.Settings
 }
 var file_raftchat_admin_v1_admin_proto_depIdxs = []int32{
-	37, // 0: raftchat.admin.v1.ManagedAccount.account:type_name -> raftchat.v1.Account
-	38, // 1: raftchat.admin.v1.ManagedReport.report:type_name -> raftchat.v1.Report
-	39, // 2: raftchat.admin.v1.ManagedReport.create_time:type_name -> google.protobuf.Timestamp
-	40, // 3: raftchat.admin.v1.ManagedReport.room:type_name -> raftchat.v1.Room
-	39, // 4: raftchat.admin.v1.ManagedReport.resolve_time:type_name -> google.protobuf.Timestamp
-	41, // 5: raftchat.admin.v1.Sink.lag:type_name -> google.protobuf.Duration
-	41, // 6: raftchat.admin.v1.Sink.max_lag:type_name -> google.protobuf.Duration
+	39, // 0: raftchat.admin.v1.ManagedAccount.account:type_name -> raftchat.v1.Account
+	40, // 1: raftchat.admin.v1.ManagedReport.report:type_name -> raftchat.v1.Report
+	41, // 2: raftchat.admin.v1.ManagedReport.create_time:type_name -> google.protobuf.Timestamp
+	42, // 3: raftchat.admin.v1.ManagedReport.room:type_name -> raftchat.v1.Room
+	41, // 4: raftchat.admin.v1.ManagedReport.resolve_time:type_name -> google.protobuf.Timestamp
+	43, // 5: raftchat.admin.v1.Sink.lag:type_name -> google.protobuf.Duration
+	43, // 6: raftchat.admin.v1.Sink.max_lag:type_name -> google.protobuf.Duration
 	0,  // 7: raftchat.admin.v1.ListAccountsResponse.accounts:type_name -> raftchat.admin.v1.ManagedAccount
 	0,  // 8: raftchat.admin.v1.ListLargestAccountsResponse.accounts:type_name -> raftchat.admin.v1.ManagedAccount
-	42, // 9: raftchat.admin.v1.CreateAccountRequest.kind:type_name -> raftchat.v1.AccountKind
+	44, // 9: raftchat.admin.v1.CreateAccountRequest.kind:type_name -> raftchat.v1.AccountKind
 	0,  // 10: raftchat.admin.v1.CreateAccountResponse.account:type_name -> raftchat.admin.v1.ManagedAccount
-	42, // 11: raftchat.admin.v1.UpdateAccountRequest.kind:type_name -> raftchat.v1.AccountKind
+	44, // 11: raftchat.admin.v1.UpdateAccountRequest.kind:type_name -> raftchat.v1.AccountKind
 	0,  // 12: raftchat.admin.v1.UpdateAccountResponse.account:type_name -> raftchat.admin.v1.ManagedAccount
-	40, // 13: raftchat.admin.v1.ListRoomsResponse.rooms:type_name -> raftchat.v1.Room
-	43, // 14: raftchat.admin.v1.ListMembersRequest.role:type_name -> raftchat.v1.MemberRole
-	44, // 15: raftchat.admin.v1.ListMembersResponse.members:type_name -> raftchat.v1.Member
-	43, // 16: raftchat.admin.v1.SetRoleRequest.role:type_name -> raftchat.v1.MemberRole
-	1,  // 17: raftchat.admin.v1.ListReportsResponse.reports:type_name -> raftchat.admin.v1.ManagedReport
-	45, // 18: raftchat.admin.v1.GetSettingsResponse.settings:type_name -> raftchat.v1.Settings
-	41, // 19: raftchat.admin.v1.GetSettingsResponse.backup_window:type_name -> google.protobuf.Duration
-	41, // 20: raftchat.admin.v1.UpdateSettingsRequest.edit_window:type_name -> google.protobuf.Duration
-	41, // 21: raftchat.admin.v1.UpdateSettingsRequest.delete_window:type_name -> google.protobuf.Duration
-	41, // 22: raftchat.admin.v1.UpdateSettingsRequest.retention:type_name -> google.protobuf.Duration
-	41, // 23: raftchat.admin.v1.UpdateSettingsRequest.backup_window:type_name -> google.protobuf.Duration
-	45, // 24: raftchat.admin.v1.UpdateSettingsResponse.settings:type_name -> raftchat.v1.Settings
-	41, // 25: raftchat.admin.v1.UpdateSettingsResponse.backup_window:type_name -> google.protobuf.Duration
-	2,  // 26: raftchat.admin.v1.ListSinksResponse.sinks:type_name -> raftchat.admin.v1.Sink
-	3,  // 27: raftchat.admin.v1.AdminService.ListAccounts:input_type -> raftchat.admin.v1.ListAccountsRequest
-	5,  // 28: raftchat.admin.v1.AdminService.ListLargestAccounts:input_type -> raftchat.admin.v1.ListLargestAccountsRequest
-	7,  // 29: raftchat.admin.v1.AdminService.CreateAccount:input_type -> raftchat.admin.v1.CreateAccountRequest
-	9,  // 30: raftchat.admin.v1.AdminService.UpdateAccount:input_type -> raftchat.admin.v1.UpdateAccountRequest
-	11, // 31: raftchat.admin.v1.AdminService.CreateToken:input_type -> raftchat.admin.v1.CreateTokenRequest
-	13, // 32: raftchat.admin.v1.AdminService.DeleteAccount:input_type -> raftchat.admin.v1.DeleteAccountRequest
-	15, // 33: raftchat.admin.v1.AdminService.ReleaseName:input_type -> raftchat.admin.v1.ReleaseNameRequest
-	17, // 34: raftchat.admin.v1.AdminService.ListRooms:input_type -> raftchat.admin.v1.ListRoomsRequest
-	19, // 35: raftchat.admin.v1.AdminService.ListMembers:input_type -> raftchat.admin.v1.ListMembersRequest
-	21, // 36: raftchat.admin.v1.AdminService.SetRole:input_type -> raftchat.admin.v1.SetRoleRequest
-	23, // 37: raftchat.admin.v1.AdminService.DeleteRoom:input_type -> raftchat.admin.v1.DeleteRoomRequest
-	25, // 38: raftchat.admin.v1.AdminService.DeleteMessages:input_type -> raftchat.admin.v1.DeleteMessagesRequest
-	27, // 39: raftchat.admin.v1.AdminService.ListReports:input_type -> raftchat.admin.v1.ListReportsRequest
-	29, // 40: raftchat.admin.v1.AdminService.ResolveReport:input_type -> raftchat.admin.v1.ResolveReportRequest
-	31, // 41: raftchat.admin.v1.AdminService.GetSettings:input_type -> raftchat.admin.v1.GetSettingsRequest
-	33, // 42: raftchat.admin.v1.AdminService.UpdateSettings:input_type -> raftchat.admin.v1.UpdateSettingsRequest
-	35, // 43: raftchat.admin.v1.AdminService.ListSinks:input_type -> raftchat.admin.v1.ListSinksRequest
-	4,  // 44: raftchat.admin.v1.AdminService.ListAccounts:output_type -> raftchat.admin.v1.ListAccountsResponse
-	6,  // 45: raftchat.admin.v1.AdminService.ListLargestAccounts:output_type -> raftchat.admin.v1.ListLargestAccountsResponse
-	8,  // 46: raftchat.admin.v1.AdminService.CreateAccount:output_type -> raftchat.admin.v1.CreateAccountResponse
-	10, // 47: raftchat.admin.v1.AdminService.UpdateAccount:output_type -> raftchat.admin.v1.UpdateAccountResponse
-	12, // 48: raftchat.admin.v1.AdminService.CreateToken:output_type -> raftchat.admin.v1.CreateTokenResponse
-	14, // 49: raftchat.admin.v1.AdminService.DeleteAccount:output_type -> raftchat.admin.v1.DeleteAccountResponse
-	16, // 50: raftchat.admin.v1.AdminService.ReleaseName:output_type -> raftchat.admin.v1.ReleaseNameResponse
-	18, // 51: raftchat.admin.v1.AdminService.ListRooms:output_type -> raftchat.admin.v1.ListRoomsResponse
-	20, // 52: raftchat.admin.v1.AdminService.ListMembers:output_type -> raftchat.admin.v1.ListMembersResponse
-	22, // 53: raftchat.admin.v1.AdminService.SetRole:output_type -> raftchat.admin.v1.SetRoleResponse
-	24, // 54: raftchat.admin.v1.AdminService.DeleteRoom:output_type -> raftchat.admin.v1.DeleteRoomResponse
-	26, // 55: raftchat.admin.v1.AdminService.DeleteMessages:output_type -> raftchat.admin.v1.DeleteMessagesResponse
-	28, // 56: raftchat.admin.v1.AdminService.ListReports:output_type -> raftchat.admin.v1.ListReportsResponse
-	30, // 57: raftchat.admin.v1.AdminService.ResolveReport:output_type -> raftchat.admin.v1.ResolveReportResponse
-	32, // 58: raftchat.admin.v1.AdminService.GetSettings:output_type -> raftchat.admin.v1.GetSettingsResponse
-	34, // 59: raftchat.admin.v1.AdminService.UpdateSettings:output_type -> raftchat.admin.v1.UpdateSettingsResponse
-	36, // 60: raftchat.admin.v1.AdminService.ListSinks:output_type -> raftchat.admin.v1.ListSinksResponse
-	44, // [44:61] is the sub-list for method output_type
-	27, // [27:44] is the sub-list for method input_type
-	27, // [27:27] is the sub-list for extension type_name
-	27, // [27:27] is the sub-list for extension extendee
-	0,  // [0:27] is the sub-list for field type_name
+	42, // 13: raftchat.admin.v1.ListRoomsResponse.rooms:type_name -> raftchat.v1.Room
+	45, // 14: raftchat.admin.v1.ListMembersRequest.role:type_name -> raftchat.v1.MemberRole
+	46, // 15: raftchat.admin.v1.ListMembersResponse.members:type_name -> raftchat.v1.Member
+	45, // 16: raftchat.admin.v1.SetRoleRequest.role:type_name -> raftchat.v1.MemberRole
+	42, // 17: raftchat.admin.v1.SetRecordKeepingResponse.room:type_name -> raftchat.v1.Room
+	1,  // 18: raftchat.admin.v1.ListReportsResponse.reports:type_name -> raftchat.admin.v1.ManagedReport
+	47, // 19: raftchat.admin.v1.GetSettingsResponse.settings:type_name -> raftchat.v1.Settings
+	43, // 20: raftchat.admin.v1.GetSettingsResponse.backup_window:type_name -> google.protobuf.Duration
+	43, // 21: raftchat.admin.v1.UpdateSettingsRequest.edit_window:type_name -> google.protobuf.Duration
+	43, // 22: raftchat.admin.v1.UpdateSettingsRequest.delete_window:type_name -> google.protobuf.Duration
+	43, // 23: raftchat.admin.v1.UpdateSettingsRequest.retention:type_name -> google.protobuf.Duration
+	43, // 24: raftchat.admin.v1.UpdateSettingsRequest.backup_window:type_name -> google.protobuf.Duration
+	47, // 25: raftchat.admin.v1.UpdateSettingsResponse.settings:type_name -> raftchat.v1.Settings
+	43, // 26: raftchat.admin.v1.UpdateSettingsResponse.backup_window:type_name -> google.protobuf.Duration
+	2,  // 27: raftchat.admin.v1.ListSinksResponse.sinks:type_name -> raftchat.admin.v1.Sink
+	3,  // 28: raftchat.admin.v1.AdminService.ListAccounts:input_type -> raftchat.admin.v1.ListAccountsRequest
+	5,  // 29: raftchat.admin.v1.AdminService.ListLargestAccounts:input_type -> raftchat.admin.v1.ListLargestAccountsRequest
+	7,  // 30: raftchat.admin.v1.AdminService.CreateAccount:input_type -> raftchat.admin.v1.CreateAccountRequest
+	9,  // 31: raftchat.admin.v1.AdminService.UpdateAccount:input_type -> raftchat.admin.v1.UpdateAccountRequest
+	11, // 32: raftchat.admin.v1.AdminService.CreateToken:input_type -> raftchat.admin.v1.CreateTokenRequest
+	13, // 33: raftchat.admin.v1.AdminService.DeleteAccount:input_type -> raftchat.admin.v1.DeleteAccountRequest
+	15, // 34: raftchat.admin.v1.AdminService.ReleaseName:input_type -> raftchat.admin.v1.ReleaseNameRequest
+	17, // 35: raftchat.admin.v1.AdminService.ListRooms:input_type -> raftchat.admin.v1.ListRoomsRequest
+	19, // 36: raftchat.admin.v1.AdminService.ListMembers:input_type -> raftchat.admin.v1.ListMembersRequest
+	21, // 37: raftchat.admin.v1.AdminService.SetRole:input_type -> raftchat.admin.v1.SetRoleRequest
+	25, // 38: raftchat.admin.v1.AdminService.DeleteRoom:input_type -> raftchat.admin.v1.DeleteRoomRequest
+	27, // 39: raftchat.admin.v1.AdminService.DeleteMessages:input_type -> raftchat.admin.v1.DeleteMessagesRequest
+	29, // 40: raftchat.admin.v1.AdminService.ListReports:input_type -> raftchat.admin.v1.ListReportsRequest
+	31, // 41: raftchat.admin.v1.AdminService.ResolveReport:input_type -> raftchat.admin.v1.ResolveReportRequest
+	33, // 42: raftchat.admin.v1.AdminService.GetSettings:input_type -> raftchat.admin.v1.GetSettingsRequest
+	35, // 43: raftchat.admin.v1.AdminService.UpdateSettings:input_type -> raftchat.admin.v1.UpdateSettingsRequest
+	37, // 44: raftchat.admin.v1.AdminService.ListSinks:input_type -> raftchat.admin.v1.ListSinksRequest
+	4,  // 45: raftchat.admin.v1.AdminService.ListAccounts:output_type -> raftchat.admin.v1.ListAccountsResponse
+	6,  // 46: raftchat.admin.v1.AdminService.ListLargestAccounts:output_type -> raftchat.admin.v1.ListLargestAccountsResponse
+	8,  // 47: raftchat.admin.v1.AdminService.CreateAccount:output_type -> raftchat.admin.v1.CreateAccountResponse
+	10, // 48: raftchat.admin.v1.AdminService.UpdateAccount:output_type -> raftchat.admin.v1.UpdateAccountResponse
+	12, // 49: raftchat.admin.v1.AdminService.CreateToken:output_type -> raftchat.admin.v1.CreateTokenResponse
+	14, // 50: raftchat.admin.v1.AdminService.DeleteAccount:output_type -> raftchat.admin.v1.DeleteAccountResponse
+	16, // 51: raftchat.admin.v1.AdminService.ReleaseName:output_type -> raftchat.admin.v1.ReleaseNameResponse
+	18, // 52: raftchat.admin.v1.AdminService.ListRooms:output_type -> raftchat.admin.v1.ListRoomsResponse
+	20, // 53: raftchat.admin.v1.AdminService.ListMembers:output_type -> raftchat.admin.v1.ListMembersResponse
+	22, // 54: raftchat.admin.v1.AdminService.SetRole:output_type -> raftchat.admin.v1.SetRoleResponse
+	26, // 55: raftchat.admin.v1.AdminService.DeleteRoom:output_type -> raftchat.admin.v1.DeleteRoomResponse
+	28, // 56: raftchat.admin.v1.AdminService.DeleteMessages:output_type -> raftchat.admin.v1.DeleteMessagesResponse
+	30, // 57: raftchat.admin.v1.AdminService.ListReports:output_type -> raftchat.admin.v1.ListReportsResponse
+	32, // 58: raftchat.admin.v1.AdminService.ResolveReport:output_type -> raftchat.admin.v1.ResolveReportResponse
+	34, // 59: raftchat.admin.v1.AdminService.GetSettings:output_type -> raftchat.admin.v1.GetSettingsResponse
+	36, // 60: raftchat.admin.v1.AdminService.UpdateSettings:output_type -> raftchat.admin.v1.UpdateSettingsResponse
+	38, // 61: raftchat.admin.v1.AdminService.ListSinks:output_type -> raftchat.admin.v1.ListSinksResponse
+	45, // [45:62] is the sub-list for method output_type
+	28, // [28:45] is the sub-list for method input_type
+	28, // [28:28] is the sub-list for extension type_name
+	28, // [28:28] is the sub-list for extension extendee
+	0,  // [0:28] is the sub-list for field type_name
 }
 
 func init() { file_raftchat_admin_v1_admin_proto_init() }
@@ -2562,14 +2691,15 @@ func file_raftchat_admin_v1_admin_proto_init() {
 	}
 	file_raftchat_admin_v1_admin_proto_msgTypes[0].OneofWrappers = []any{}
 	file_raftchat_admin_v1_admin_proto_msgTypes[9].OneofWrappers = []any{}
-	file_raftchat_admin_v1_admin_proto_msgTypes[33].OneofWrappers = []any{}
+	file_raftchat_admin_v1_admin_proto_msgTypes[23].OneofWrappers = []any{}
+	file_raftchat_admin_v1_admin_proto_msgTypes[35].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_raftchat_admin_v1_admin_proto_rawDesc), len(file_raftchat_admin_v1_admin_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   37,
+			NumMessages:   39,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -147,6 +147,8 @@ type AdminServiceClient interface {
 	//
 	// Reasons: NO_SUCH_USER (NOT_FOUND) if there is nothing to delete or erase. If
 	// the application has its own users, the ID then stays deleted all the same.
+	// LEGAL_HOLD (FAILED_PRECONDITION) names a room on hold in which the user has
+	// taken part. Disable the account until the hold ends.
 	//
 	// Retry: safe.
 	DeleteAccount(ctx context.Context, in *DeleteAccountRequest, opts ...grpc.CallOption) (*DeleteAccountResponse, error)
@@ -204,14 +206,16 @@ type AdminServiceClient interface {
 	// report keeps its copies until it is resolved. The users of a deleted direct
 	// room can begin a new one.
 	//
-	// Reasons: NO_SUCH_ROOM (NOT_FOUND), also if the room is already deleted.
+	// Reasons: NO_SUCH_ROOM (NOT_FOUND), also if the room is already deleted, and
+	// LEGAL_HOLD (FAILED_PRECONDITION).
 	//
 	// Retry: safe.
 	DeleteRoom(ctx context.Context, in *DeleteRoomRequest, opts ...grpc.CallOption) (*DeleteRoomResponse, error)
 	// DeleteMessages deletes messages of any room or thread for everybody. Copies
 	// in reports remain.
 	//
-	// Reasons: NO_SUCH_MESSAGE (NOT_FOUND). The call then deletes no message.
+	// Reasons: NO_SUCH_MESSAGE (NOT_FOUND), and LEGAL_HOLD (FAILED_PRECONDITION) for
+	// erase_deleted_senders. The call then deletes no message.
 	//
 	// Retry: safe.
 	DeleteMessages(ctx context.Context, in *DeleteMessagesRequest, opts ...grpc.CallOption) (*DeleteMessagesResponse, error)
@@ -534,6 +538,8 @@ type AdminServiceServer interface {
 	//
 	// Reasons: NO_SUCH_USER (NOT_FOUND) if there is nothing to delete or erase. If
 	// the application has its own users, the ID then stays deleted all the same.
+	// LEGAL_HOLD (FAILED_PRECONDITION) names a room on hold in which the user has
+	// taken part. Disable the account until the hold ends.
 	//
 	// Retry: safe.
 	DeleteAccount(context.Context, *DeleteAccountRequest) (*DeleteAccountResponse, error)
@@ -591,14 +597,16 @@ type AdminServiceServer interface {
 	// report keeps its copies until it is resolved. The users of a deleted direct
 	// room can begin a new one.
 	//
-	// Reasons: NO_SUCH_ROOM (NOT_FOUND), also if the room is already deleted.
+	// Reasons: NO_SUCH_ROOM (NOT_FOUND), also if the room is already deleted, and
+	// LEGAL_HOLD (FAILED_PRECONDITION).
 	//
 	// Retry: safe.
 	DeleteRoom(context.Context, *DeleteRoomRequest) (*DeleteRoomResponse, error)
 	// DeleteMessages deletes messages of any room or thread for everybody. Copies
 	// in reports remain.
 	//
-	// Reasons: NO_SUCH_MESSAGE (NOT_FOUND). The call then deletes no message.
+	// Reasons: NO_SUCH_MESSAGE (NOT_FOUND), and LEGAL_HOLD (FAILED_PRECONDITION) for
+	// erase_deleted_senders. The call then deletes no message.
 	//
 	// Retry: safe.
 	DeleteMessages(context.Context, *DeleteMessagesRequest) (*DeleteMessagesResponse, error)

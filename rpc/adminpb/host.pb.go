@@ -246,7 +246,10 @@ type EnsureRoomRequest struct {
 	// False makes it active for all. Set it when a case closes or reopens. A new
 	// message makes the room active again, so post a last message first. A room
 	// with more than 100 members cannot be archived. It needs feature level 3.
-	Archived      *bool `protobuf:"varint,11,opt,name=archived,proto3,oneof" json:"archived,omitempty"`
+	Archived *bool `protobuf:"varint,11,opt,name=archived,proto3,oneof" json:"archived,omitempty"`
+	// Makes the room keep the earlier versions of its messages. False changes
+	// nothing; see AdminService.SetRecordKeeping. It needs feature level 3.
+	KeepVersions  bool `protobuf:"varint,12,opt,name=keep_versions,json=keepVersions,proto3" json:"keep_versions,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -354,6 +357,13 @@ func (x *EnsureRoomRequest) GetAvatarUri() string {
 func (x *EnsureRoomRequest) GetArchived() bool {
 	if x != nil && x.Archived != nil {
 		return *x.Archived
+	}
+	return false
+}
+
+func (x *EnsureRoomRequest) GetKeepVersions() bool {
+	if x != nil {
+		return x.KeepVersions
 	}
 	return false
 }
@@ -970,6 +980,262 @@ func (x *ReadMessagesResponse) GetPage() *chatpb.ListMessagesResponse {
 	return nil
 }
 
+type ReadVersionsRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The room or thread of the message.
+	RoomId string `protobuf:"bytes,1,opt,name=room_id,json=roomId,proto3" json:"room_id,omitempty"`
+	// The number of the message.
+	Seq           uint64 `protobuf:"varint,2,opt,name=seq,proto3" json:"seq,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReadVersionsRequest) Reset() {
+	*x = ReadVersionsRequest{}
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[16]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReadVersionsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReadVersionsRequest) ProtoMessage() {}
+
+func (x *ReadVersionsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[16]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReadVersionsRequest.ProtoReflect.Descriptor instead.
+func (*ReadVersionsRequest) Descriptor() ([]byte, []int) {
+	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{16}
+}
+
+func (x *ReadVersionsRequest) GetRoomId() string {
+	if x != nil {
+		return x.RoomId
+	}
+	return ""
+}
+
+func (x *ReadVersionsRequest) GetSeq() uint64 {
+	if x != nil {
+		return x.Seq
+	}
+	return 0
+}
+
+type ReadVersionsResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// All versions, oldest first, without the present content of the message.
+	Versions      []*MessageVersion `protobuf:"bytes,1,rep,name=versions,proto3" json:"versions,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReadVersionsResponse) Reset() {
+	*x = ReadVersionsResponse{}
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[17]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReadVersionsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReadVersionsResponse) ProtoMessage() {}
+
+func (x *ReadVersionsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[17]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReadVersionsResponse.ProtoReflect.Descriptor instead.
+func (*ReadVersionsResponse) Descriptor() ([]byte, []int) {
+	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{17}
+}
+
+func (x *ReadVersionsResponse) GetVersions() []*MessageVersion {
+	if x != nil {
+		return x.Versions
+	}
+	return nil
+}
+
+// MessageVersion is the content that an edit or a deletion has replaced. The
+// fields up to reply_to are those of raftchat.v1.Message.
+type MessageVersion struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// At most 16 KiB.
+	Text string `protobuf:"bytes,1,opt,name=text,proto3" json:"text,omitempty"`
+	// The names of the mentioned users.
+	Mentions []string `protobuf:"bytes,2,rep,name=mentions,proto3" json:"mentions,omitempty"`
+	// Whether the version mentions all members.
+	MentionsEveryone bool `protobuf:"varint,3,opt,name=mentions_everyone,json=mentionsEveryone,proto3" json:"mentions_everyone,omitempty"`
+	// ReadFile returns the stored files.
+	Attachments []*chatpb.Attachment `protobuf:"bytes,4,rep,name=attachments,proto3" json:"attachments,omitempty"`
+	// Custom data.
+	Data string `protobuf:"bytes,5,opt,name=data,proto3" json:"data,omitempty"`
+	// See raftchat.v1.Message.type.
+	Type string `protobuf:"bytes,6,opt,name=type,proto3" json:"type,omitempty"`
+	// See raftchat.v1.Message.choices.
+	Choices []string `protobuf:"bytes,7,rep,name=choices,proto3" json:"choices,omitempty"`
+	// The number of the quoted message. An import takes ImportedMessage.reply_to
+	// instead.
+	ReplyTo uint64 `protobuf:"varint,8,opt,name=reply_to,json=replyTo,proto3" json:"reply_to,omitempty"`
+	// When the message was sent, or got this content by an edit.
+	CreateTime *timestamppb.Timestamp `protobuf:"bytes,9,opt,name=create_time,json=createTime,proto3" json:"create_time,omitempty"`
+	// When the message was edited or deleted.
+	ReplaceTime *timestamppb.Timestamp `protobuf:"bytes,10,opt,name=replace_time,json=replaceTime,proto3" json:"replace_time,omitempty"`
+	// The user who has edited or deleted the message. Empty if that caller had no
+	// account, or if the account was deleted.
+	Editor string `protobuf:"bytes,11,opt,name=editor,proto3" json:"editor,omitempty"`
+	// Whether the application has made the change, perhaps in the name of editor.
+	ByApplication bool `protobuf:"varint,12,opt,name=by_application,json=byApplication,proto3" json:"by_application,omitempty"`
+	// Whether the change was a deletion.
+	Deleted       bool `protobuf:"varint,13,opt,name=deleted,proto3" json:"deleted,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MessageVersion) Reset() {
+	*x = MessageVersion{}
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[18]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MessageVersion) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MessageVersion) ProtoMessage() {}
+
+func (x *MessageVersion) ProtoReflect() protoreflect.Message {
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[18]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MessageVersion.ProtoReflect.Descriptor instead.
+func (*MessageVersion) Descriptor() ([]byte, []int) {
+	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{18}
+}
+
+func (x *MessageVersion) GetText() string {
+	if x != nil {
+		return x.Text
+	}
+	return ""
+}
+
+func (x *MessageVersion) GetMentions() []string {
+	if x != nil {
+		return x.Mentions
+	}
+	return nil
+}
+
+func (x *MessageVersion) GetMentionsEveryone() bool {
+	if x != nil {
+		return x.MentionsEveryone
+	}
+	return false
+}
+
+func (x *MessageVersion) GetAttachments() []*chatpb.Attachment {
+	if x != nil {
+		return x.Attachments
+	}
+	return nil
+}
+
+func (x *MessageVersion) GetData() string {
+	if x != nil {
+		return x.Data
+	}
+	return ""
+}
+
+func (x *MessageVersion) GetType() string {
+	if x != nil {
+		return x.Type
+	}
+	return ""
+}
+
+func (x *MessageVersion) GetChoices() []string {
+	if x != nil {
+		return x.Choices
+	}
+	return nil
+}
+
+func (x *MessageVersion) GetReplyTo() uint64 {
+	if x != nil {
+		return x.ReplyTo
+	}
+	return 0
+}
+
+func (x *MessageVersion) GetCreateTime() *timestamppb.Timestamp {
+	if x != nil {
+		return x.CreateTime
+	}
+	return nil
+}
+
+func (x *MessageVersion) GetReplaceTime() *timestamppb.Timestamp {
+	if x != nil {
+		return x.ReplaceTime
+	}
+	return nil
+}
+
+func (x *MessageVersion) GetEditor() string {
+	if x != nil {
+		return x.Editor
+	}
+	return ""
+}
+
+func (x *MessageVersion) GetByApplication() bool {
+	if x != nil {
+		return x.ByApplication
+	}
+	return false
+}
+
+func (x *MessageVersion) GetDeleted() bool {
+	if x != nil {
+		return x.Deleted
+	}
+	return false
+}
+
 type ReadFileRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// "chat-file:ID".
@@ -982,7 +1248,7 @@ type ReadFileRequest struct {
 
 func (x *ReadFileRequest) Reset() {
 	*x = ReadFileRequest{}
-	mi := &file_raftchat_admin_v1_host_proto_msgTypes[16]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -994,7 +1260,7 @@ func (x *ReadFileRequest) String() string {
 func (*ReadFileRequest) ProtoMessage() {}
 
 func (x *ReadFileRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_host_proto_msgTypes[16]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1007,7 +1273,7 @@ func (x *ReadFileRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadFileRequest.ProtoReflect.Descriptor instead.
 func (*ReadFileRequest) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{16}
+	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *ReadFileRequest) GetUri() string {
@@ -1036,7 +1302,7 @@ type ReadFileResponse struct {
 
 func (x *ReadFileResponse) Reset() {
 	*x = ReadFileResponse{}
-	mi := &file_raftchat_admin_v1_host_proto_msgTypes[17]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1048,7 +1314,7 @@ func (x *ReadFileResponse) String() string {
 func (*ReadFileResponse) ProtoMessage() {}
 
 func (x *ReadFileResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_host_proto_msgTypes[17]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1061,7 +1327,7 @@ func (x *ReadFileResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadFileResponse.ProtoReflect.Descriptor instead.
 func (*ReadFileResponse) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{17}
+	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *ReadFileResponse) GetAttachment() *chatpb.Attachment {
@@ -1159,7 +1425,7 @@ type ImportMessagesRequest struct {
 
 func (x *ImportMessagesRequest) Reset() {
 	*x = ImportMessagesRequest{}
-	mi := &file_raftchat_admin_v1_host_proto_msgTypes[18]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1171,7 +1437,7 @@ func (x *ImportMessagesRequest) String() string {
 func (*ImportMessagesRequest) ProtoMessage() {}
 
 func (x *ImportMessagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_host_proto_msgTypes[18]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1184,7 +1450,7 @@ func (x *ImportMessagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportMessagesRequest.ProtoReflect.Descriptor instead.
 func (*ImportMessagesRequest) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{18}
+	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *ImportMessagesRequest) GetRoomId() string {
@@ -1338,14 +1604,18 @@ type ImportedRoomDetails struct {
 	HidesAudience bool `protobuf:"varint,6,opt,name=hides_audience,json=hidesAudience,proto3" json:"hides_audience,omitempty"`
 	// Archives the room for its members, as EnsureRoomRequest.archived does, unless
 	// a membership says otherwise. It needs feature level 3.
-	Archived      bool `protobuf:"varint,7,opt,name=archived,proto3" json:"archived,omitempty"`
+	Archived bool `protobuf:"varint,7,opt,name=archived,proto3" json:"archived,omitempty"`
+	// See AdminService.SetRecordKeeping. It needs feature level 3.
+	KeepsVersions bool `protobuf:"varint,8,opt,name=keeps_versions,json=keepsVersions,proto3" json:"keeps_versions,omitempty"`
+	// It implies keeps_versions.
+	LegalHold     bool `protobuf:"varint,9,opt,name=legal_hold,json=legalHold,proto3" json:"legal_hold,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ImportedRoomDetails) Reset() {
 	*x = ImportedRoomDetails{}
-	mi := &file_raftchat_admin_v1_host_proto_msgTypes[19]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1357,7 +1627,7 @@ func (x *ImportedRoomDetails) String() string {
 func (*ImportedRoomDetails) ProtoMessage() {}
 
 func (x *ImportedRoomDetails) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_host_proto_msgTypes[19]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1370,7 +1640,7 @@ func (x *ImportedRoomDetails) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportedRoomDetails.ProtoReflect.Descriptor instead.
 func (*ImportedRoomDetails) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{19}
+	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *ImportedRoomDetails) GetRules() *chatpb.Rules {
@@ -1422,6 +1692,20 @@ func (x *ImportedRoomDetails) GetArchived() bool {
 	return false
 }
 
+func (x *ImportedRoomDetails) GetKeepsVersions() bool {
+	if x != nil {
+		return x.KeepsVersions
+	}
+	return false
+}
+
+func (x *ImportedRoomDetails) GetLegalHold() bool {
+	if x != nil {
+		return x.LegalHold
+	}
+	return false
+}
+
 // ImportedMembership is the role of a user in a room, or the state of a member
 // who follows one of its threads. It applies only once, and only until the room
 // has a message that was not imported. So a second import undoes no removal, no
@@ -1463,7 +1747,7 @@ type ImportedMembership struct {
 
 func (x *ImportedMembership) Reset() {
 	*x = ImportedMembership{}
-	mi := &file_raftchat_admin_v1_host_proto_msgTypes[20]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1475,7 +1759,7 @@ func (x *ImportedMembership) String() string {
 func (*ImportedMembership) ProtoMessage() {}
 
 func (x *ImportedMembership) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_host_proto_msgTypes[20]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1488,7 +1772,7 @@ func (x *ImportedMembership) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportedMembership.ProtoReflect.Descriptor instead.
 func (*ImportedMembership) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{20}
+	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *ImportedMembership) GetUser() string {
@@ -1613,7 +1897,7 @@ type ImportedUser struct {
 
 func (x *ImportedUser) Reset() {
 	*x = ImportedUser{}
-	mi := &file_raftchat_admin_v1_host_proto_msgTypes[21]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1625,7 +1909,7 @@ func (x *ImportedUser) String() string {
 func (*ImportedUser) ProtoMessage() {}
 
 func (x *ImportedUser) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_host_proto_msgTypes[21]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1638,7 +1922,7 @@ func (x *ImportedUser) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportedUser.ProtoReflect.Descriptor instead.
 func (*ImportedUser) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{21}
+	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *ImportedUser) GetName() string {
@@ -1801,16 +2085,20 @@ type ImportedMessage struct {
 	Requester string `protobuf:"bytes,18,opt,name=requester,proto3" json:"requester,omitempty"`
 	// Whether readers see the requester; see raftchat.v1.Message.requester.
 	ShowsRequester bool `protobuf:"varint,19,opt,name=shows_requester,json=showsRequester,proto3" json:"shows_requester,omitempty"`
-	// The message was deleted or has expired, and only keeps the place of its
-	// thread. It needs nothing but id and create_time.
-	Deleted       bool `protobuf:"varint,20,opt,name=deleted,proto3" json:"deleted,omitempty"`
+	// The message was deleted or has expired, and only keeps its versions or the
+	// place of its thread. Without versions, it needs only id and create_time.
+	Deleted bool `protobuf:"varint,20,opt,name=deleted,proto3" json:"deleted,omitempty"`
+	// The earlier versions, oldest first: at most 100 with 256 KiB, and one for the
+	// deletion. Successive versions name a file that they share by the same URI.
+	// They need feature level 3.
+	Versions      []*MessageVersion `protobuf:"bytes,21,rep,name=versions,proto3" json:"versions,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ImportedMessage) Reset() {
 	*x = ImportedMessage{}
-	mi := &file_raftchat_admin_v1_host_proto_msgTypes[22]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1822,7 +2110,7 @@ func (x *ImportedMessage) String() string {
 func (*ImportedMessage) ProtoMessage() {}
 
 func (x *ImportedMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_host_proto_msgTypes[22]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1835,7 +2123,7 @@ func (x *ImportedMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportedMessage.ProtoReflect.Descriptor instead.
 func (*ImportedMessage) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{22}
+	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *ImportedMessage) GetId() string {
@@ -1978,6 +2266,13 @@ func (x *ImportedMessage) GetDeleted() bool {
 	return false
 }
 
+func (x *ImportedMessage) GetVersions() []*MessageVersion {
+	if x != nil {
+		return x.Versions
+	}
+	return nil
+}
+
 // ImportedReaction lists the users who have the same reaction to a message.
 type ImportedReaction struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1991,7 +2286,7 @@ type ImportedReaction struct {
 
 func (x *ImportedReaction) Reset() {
 	*x = ImportedReaction{}
-	mi := &file_raftchat_admin_v1_host_proto_msgTypes[23]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2003,7 +2298,7 @@ func (x *ImportedReaction) String() string {
 func (*ImportedReaction) ProtoMessage() {}
 
 func (x *ImportedReaction) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_host_proto_msgTypes[23]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2016,7 +2311,7 @@ func (x *ImportedReaction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportedReaction.ProtoReflect.Descriptor instead.
 func (*ImportedReaction) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{23}
+	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *ImportedReaction) GetKey() string {
@@ -2056,7 +2351,7 @@ type ImportMessagesResponse struct {
 
 func (x *ImportMessagesResponse) Reset() {
 	*x = ImportMessagesResponse{}
-	mi := &file_raftchat_admin_v1_host_proto_msgTypes[24]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2068,7 +2363,7 @@ func (x *ImportMessagesResponse) String() string {
 func (*ImportMessagesResponse) ProtoMessage() {}
 
 func (x *ImportMessagesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_host_proto_msgTypes[24]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2081,7 +2376,7 @@ func (x *ImportMessagesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportMessagesResponse.ProtoReflect.Descriptor instead.
 func (*ImportMessagesResponse) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{24}
+	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *ImportMessagesResponse) GetRoomId() string {
@@ -2142,7 +2437,7 @@ type ImportNote struct {
 
 func (x *ImportNote) Reset() {
 	*x = ImportNote{}
-	mi := &file_raftchat_admin_v1_host_proto_msgTypes[25]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2154,7 +2449,7 @@ func (x *ImportNote) String() string {
 func (*ImportNote) ProtoMessage() {}
 
 func (x *ImportNote) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_host_proto_msgTypes[25]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2167,7 +2462,7 @@ func (x *ImportNote) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportNote.ProtoReflect.Descriptor instead.
 func (*ImportNote) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{25}
+	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *ImportNote) GetIndex() int32 {
@@ -2211,7 +2506,7 @@ type ImportFileRequest struct {
 
 func (x *ImportFileRequest) Reset() {
 	*x = ImportFileRequest{}
-	mi := &file_raftchat_admin_v1_host_proto_msgTypes[26]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2223,7 +2518,7 @@ func (x *ImportFileRequest) String() string {
 func (*ImportFileRequest) ProtoMessage() {}
 
 func (x *ImportFileRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_host_proto_msgTypes[26]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2236,7 +2531,7 @@ func (x *ImportFileRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportFileRequest.ProtoReflect.Descriptor instead.
 func (*ImportFileRequest) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{26}
+	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *ImportFileRequest) GetUploadId() string {
@@ -2293,7 +2588,7 @@ type ImportFileResponse struct {
 
 func (x *ImportFileResponse) Reset() {
 	*x = ImportFileResponse{}
-	mi := &file_raftchat_admin_v1_host_proto_msgTypes[27]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2305,7 +2600,7 @@ func (x *ImportFileResponse) String() string {
 func (*ImportFileResponse) ProtoMessage() {}
 
 func (x *ImportFileResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_host_proto_msgTypes[27]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2318,7 +2613,7 @@ func (x *ImportFileResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportFileResponse.ProtoReflect.Descriptor instead.
 func (*ImportFileResponse) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{27}
+	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *ImportFileResponse) GetUploadId() string {
@@ -2347,7 +2642,7 @@ type ExportRoomsRequest struct {
 
 func (x *ExportRoomsRequest) Reset() {
 	*x = ExportRoomsRequest{}
-	mi := &file_raftchat_admin_v1_host_proto_msgTypes[28]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2359,7 +2654,7 @@ func (x *ExportRoomsRequest) String() string {
 func (*ExportRoomsRequest) ProtoMessage() {}
 
 func (x *ExportRoomsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_host_proto_msgTypes[28]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2372,7 +2667,7 @@ func (x *ExportRoomsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportRoomsRequest.ProtoReflect.Descriptor instead.
 func (*ExportRoomsRequest) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{28}
+	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *ExportRoomsRequest) GetRoomIds() []string {
@@ -2403,7 +2698,7 @@ type ExportRoomsResponse struct {
 
 func (x *ExportRoomsResponse) Reset() {
 	*x = ExportRoomsResponse{}
-	mi := &file_raftchat_admin_v1_host_proto_msgTypes[29]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2415,7 +2710,7 @@ func (x *ExportRoomsResponse) String() string {
 func (*ExportRoomsResponse) ProtoMessage() {}
 
 func (x *ExportRoomsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_host_proto_msgTypes[29]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2428,7 +2723,7 @@ func (x *ExportRoomsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportRoomsResponse.ProtoReflect.Descriptor instead.
 func (*ExportRoomsResponse) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{29}
+	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *ExportRoomsResponse) GetRecords() []*ExportedRecord {
@@ -2460,7 +2755,7 @@ type ExportedRecord struct {
 
 func (x *ExportedRecord) Reset() {
 	*x = ExportedRecord{}
-	mi := &file_raftchat_admin_v1_host_proto_msgTypes[30]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2472,7 +2767,7 @@ func (x *ExportedRecord) String() string {
 func (*ExportedRecord) ProtoMessage() {}
 
 func (x *ExportedRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_host_proto_msgTypes[30]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2485,7 +2780,7 @@ func (x *ExportedRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportedRecord.ProtoReflect.Descriptor instead.
 func (*ExportedRecord) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{30}
+	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *ExportedRecord) GetKind() isExportedRecord_Kind {
@@ -2559,7 +2854,7 @@ type ExportUsersRequest struct {
 
 func (x *ExportUsersRequest) Reset() {
 	*x = ExportUsersRequest{}
-	mi := &file_raftchat_admin_v1_host_proto_msgTypes[31]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2571,7 +2866,7 @@ func (x *ExportUsersRequest) String() string {
 func (*ExportUsersRequest) ProtoMessage() {}
 
 func (x *ExportUsersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_host_proto_msgTypes[31]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2584,7 +2879,7 @@ func (x *ExportUsersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportUsersRequest.ProtoReflect.Descriptor instead.
 func (*ExportUsersRequest) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{31}
+	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *ExportUsersRequest) GetNames() []string {
@@ -2605,7 +2900,7 @@ type ExportUsersResponse struct {
 
 func (x *ExportUsersResponse) Reset() {
 	*x = ExportUsersResponse{}
-	mi := &file_raftchat_admin_v1_host_proto_msgTypes[32]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2617,7 +2912,7 @@ func (x *ExportUsersResponse) String() string {
 func (*ExportUsersResponse) ProtoMessage() {}
 
 func (x *ExportUsersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_host_proto_msgTypes[32]
+	mi := &file_raftchat_admin_v1_host_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2630,7 +2925,7 @@ func (x *ExportUsersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportUsersResponse.ProtoReflect.Descriptor instead.
 func (*ExportUsersResponse) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{32}
+	return file_raftchat_admin_v1_host_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *ExportUsersResponse) GetUsers() []*ImportedUser {
@@ -2654,7 +2949,7 @@ const file_raftchat_admin_v1_host_proto_rawDesc = "" +
 	"\x04data\x18\x05 \x01(\tH\x00R\x04data\x88\x01\x01\x12(\n" +
 	"\x10clear_avatar_uri\x18\x06 \x01(\bR\x0eclearAvatarUriB\a\n" +
 	"\x05_data\"\x14\n" +
-	"\x12EnsureUserResponse\"\xaa\x03\n" +
+	"\x12EnsureUserResponse\"\xcf\x03\n" +
 	"\x11EnsureRoomRequest\x12!\n" +
 	"\foperation_id\x18\x01 \x01(\tR\voperationId\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12&\n" +
@@ -2668,7 +2963,8 @@ const file_raftchat_admin_v1_host_proto_rawDesc = "" +
 	"\n" +
 	"avatar_uri\x18\n" +
 	" \x01(\tH\x03R\tavatarUri\x88\x01\x01\x12\x1f\n" +
-	"\barchived\x18\v \x01(\bH\x04R\barchived\x88\x01\x01B\x0f\n" +
+	"\barchived\x18\v \x01(\bH\x04R\barchived\x88\x01\x01\x12#\n" +
+	"\rkeep_versions\x18\f \x01(\bR\fkeepVersionsB\x0f\n" +
 	"\r_display_nameB\a\n" +
 	"\x05_dataB\b\n" +
 	"\x06_topicB\r\n" +
@@ -2702,7 +2998,28 @@ const file_raftchat_admin_v1_host_proto_rawDesc = "" +
 	"\x13ReadMessagesRequest\x126\n" +
 	"\x05query\x18\x01 \x01(\v2 .raftchat.v1.ListMessagesRequestR\x05query\"M\n" +
 	"\x14ReadMessagesResponse\x125\n" +
-	"\x04page\x18\x01 \x01(\v2!.raftchat.v1.ListMessagesResponseR\x04page\";\n" +
+	"\x04page\x18\x01 \x01(\v2!.raftchat.v1.ListMessagesResponseR\x04page\"@\n" +
+	"\x13ReadVersionsRequest\x12\x17\n" +
+	"\aroom_id\x18\x01 \x01(\tR\x06roomId\x12\x10\n" +
+	"\x03seq\x18\x02 \x01(\x04R\x03seq\"U\n" +
+	"\x14ReadVersionsResponse\x12=\n" +
+	"\bversions\x18\x01 \x03(\v2!.raftchat.admin.v1.MessageVersionR\bversions\"\xda\x03\n" +
+	"\x0eMessageVersion\x12\x12\n" +
+	"\x04text\x18\x01 \x01(\tR\x04text\x12\x1a\n" +
+	"\bmentions\x18\x02 \x03(\tR\bmentions\x12+\n" +
+	"\x11mentions_everyone\x18\x03 \x01(\bR\x10mentionsEveryone\x129\n" +
+	"\vattachments\x18\x04 \x03(\v2\x17.raftchat.v1.AttachmentR\vattachments\x12\x12\n" +
+	"\x04data\x18\x05 \x01(\tR\x04data\x12\x12\n" +
+	"\x04type\x18\x06 \x01(\tR\x04type\x12\x18\n" +
+	"\achoices\x18\a \x03(\tR\achoices\x12\x19\n" +
+	"\breply_to\x18\b \x01(\x04R\areplyTo\x12;\n" +
+	"\vcreate_time\x18\t \x01(\v2\x1a.google.protobuf.TimestampR\n" +
+	"createTime\x12=\n" +
+	"\freplace_time\x18\n" +
+	" \x01(\v2\x1a.google.protobuf.TimestampR\vreplaceTime\x12\x16\n" +
+	"\x06editor\x18\v \x01(\tR\x06editor\x12%\n" +
+	"\x0eby_application\x18\f \x01(\bR\rbyApplication\x12\x18\n" +
+	"\adeleted\x18\r \x01(\bR\adeleted\";\n" +
 	"\x0fReadFileRequest\x12\x10\n" +
 	"\x03uri\x18\x01 \x01(\tR\x03uri\x12\x16\n" +
 	"\x06offset\x18\x02 \x01(\x04R\x06offset\"_\n" +
@@ -2738,7 +3055,7 @@ const file_raftchat_admin_v1_host_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a@\n" +
 	"\x12UserSourceIdsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x9c\x02\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xe2\x02\n" +
 	"\x13ImportedRoomDetails\x12(\n" +
 	"\x05rules\x18\x01 \x01(\v2\x12.raftchat.v1.RulesR\x05rules\x12\x1d\n" +
 	"\n" +
@@ -2748,7 +3065,10 @@ const file_raftchat_admin_v1_host_proto_rawDesc = "" +
 	"\vcreate_time\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\n" +
 	"createTime\x12%\n" +
 	"\x0ehides_audience\x18\x06 \x01(\bR\rhidesAudience\x12\x1a\n" +
-	"\barchived\x18\a \x01(\bR\barchived\"\xec\x03\n" +
+	"\barchived\x18\a \x01(\bR\barchived\x12%\n" +
+	"\x0ekeeps_versions\x18\b \x01(\bR\rkeepsVersions\x12\x1d\n" +
+	"\n" +
+	"legal_hold\x18\t \x01(\bR\tlegalHold\"\xec\x03\n" +
 	"\x12ImportedMembership\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12+\n" +
 	"\x04role\x18\x02 \x01(\x0e2\x17.raftchat.v1.MemberRoleR\x04role\x12<\n" +
@@ -2784,7 +3104,7 @@ const file_raftchat_admin_v1_host_proto_rawDesc = "" +
 	"login_time\x18\x0e \x01(\v2\x1a.google.protobuf.TimestampR\tloginTime\x12\x18\n" +
 	"\ablocked\x18\x0f \x03(\tR\ablocked\x12$\n" +
 	"\vstorage_key\x18\x10 \x01(\fB\x03\x80\x01\x01R\n" +
-	"storageKey\"\xb5\x05\n" +
+	"storageKey\"\xf4\x05\n" +
 	"\x0fImportedMessage\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
 	"\x06sender\x18\x02 \x01(\tR\x06sender\x12;\n" +
@@ -2809,7 +3129,8 @@ const file_raftchat_admin_v1_host_proto_rawDesc = "" +
 	"\achoices\x18\x11 \x03(\tR\achoices\x12\x1c\n" +
 	"\trequester\x18\x12 \x01(\tR\trequester\x12'\n" +
 	"\x0fshows_requester\x18\x13 \x01(\bR\x0eshowsRequester\x12\x18\n" +
-	"\adeleted\x18\x14 \x01(\bR\adeleted\":\n" +
+	"\adeleted\x18\x14 \x01(\bR\adeleted\x12=\n" +
+	"\bversions\x18\x15 \x03(\v2!.raftchat.admin.v1.MessageVersionR\bversions\":\n" +
 	"\x10ImportedReaction\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05users\x18\x02 \x03(\tR\x05users\"\xd4\x01\n" +
@@ -2896,7 +3217,7 @@ func file_raftchat_admin_v1_host_proto_rawDescGZIP() []byte {
 }
 
 var file_raftchat_admin_v1_host_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_raftchat_admin_v1_host_proto_msgTypes = make([]protoimpl.MessageInfo, 35)
+var file_raftchat_admin_v1_host_proto_msgTypes = make([]protoimpl.MessageInfo, 38)
 var file_raftchat_admin_v1_host_proto_goTypes = []any{
 	(ImportNoteKind)(0),                 // 0: raftchat.admin.v1.ImportNoteKind
 	(*EnsureUserRequest)(nil),           // 1: raftchat.admin.v1.EnsureUserRequest
@@ -2915,111 +3236,119 @@ var file_raftchat_admin_v1_host_proto_goTypes = []any{
 	(*UpdatePostResponse)(nil),          // 14: raftchat.admin.v1.UpdatePostResponse
 	(*ReadMessagesRequest)(nil),         // 15: raftchat.admin.v1.ReadMessagesRequest
 	(*ReadMessagesResponse)(nil),        // 16: raftchat.admin.v1.ReadMessagesResponse
-	(*ReadFileRequest)(nil),             // 17: raftchat.admin.v1.ReadFileRequest
-	(*ReadFileResponse)(nil),            // 18: raftchat.admin.v1.ReadFileResponse
-	(*ImportMessagesRequest)(nil),       // 19: raftchat.admin.v1.ImportMessagesRequest
-	(*ImportedRoomDetails)(nil),         // 20: raftchat.admin.v1.ImportedRoomDetails
-	(*ImportedMembership)(nil),          // 21: raftchat.admin.v1.ImportedMembership
-	(*ImportedUser)(nil),                // 22: raftchat.admin.v1.ImportedUser
-	(*ImportedMessage)(nil),             // 23: raftchat.admin.v1.ImportedMessage
-	(*ImportedReaction)(nil),            // 24: raftchat.admin.v1.ImportedReaction
-	(*ImportMessagesResponse)(nil),      // 25: raftchat.admin.v1.ImportMessagesResponse
-	(*ImportNote)(nil),                  // 26: raftchat.admin.v1.ImportNote
-	(*ImportFileRequest)(nil),           // 27: raftchat.admin.v1.ImportFileRequest
-	(*ImportFileResponse)(nil),          // 28: raftchat.admin.v1.ImportFileResponse
-	(*ExportRoomsRequest)(nil),          // 29: raftchat.admin.v1.ExportRoomsRequest
-	(*ExportRoomsResponse)(nil),         // 30: raftchat.admin.v1.ExportRoomsResponse
-	(*ExportedRecord)(nil),              // 31: raftchat.admin.v1.ExportedRecord
-	(*ExportUsersRequest)(nil),          // 32: raftchat.admin.v1.ExportUsersRequest
-	(*ExportUsersResponse)(nil),         // 33: raftchat.admin.v1.ExportUsersResponse
-	nil,                                 // 34: raftchat.admin.v1.ImportMessagesRequest.DisplayNamesEntry
-	nil,                                 // 35: raftchat.admin.v1.ImportMessagesRequest.UserSourceIdsEntry
-	(*chatpb.Rules)(nil),                // 36: raftchat.v1.Rules
-	(*chatpb.Room)(nil),                 // 37: raftchat.v1.Room
-	(*chatpb.SendRequest)(nil),          // 38: raftchat.v1.SendRequest
-	(*chatpb.Receipt)(nil),              // 39: raftchat.v1.Receipt
-	(*chatpb.AppendMessageRequest)(nil), // 40: raftchat.v1.AppendMessageRequest
-	(*chatpb.UpdateMessageRequest)(nil), // 41: raftchat.v1.UpdateMessageRequest
-	(*chatpb.ListMessagesRequest)(nil),  // 42: raftchat.v1.ListMessagesRequest
-	(*chatpb.ListMessagesResponse)(nil), // 43: raftchat.v1.ListMessagesResponse
-	(*chatpb.Attachment)(nil),           // 44: raftchat.v1.Attachment
-	(*timestamppb.Timestamp)(nil),       // 45: google.protobuf.Timestamp
-	(chatpb.MemberRole)(0),              // 46: raftchat.v1.MemberRole
-	(*chatpb.NotificationSettings)(nil), // 47: raftchat.v1.NotificationSettings
-	(chatpb.AccountKind)(0),             // 48: raftchat.v1.AccountKind
-	(*chatpb.Privacy)(nil),              // 49: raftchat.v1.Privacy
+	(*ReadVersionsRequest)(nil),         // 17: raftchat.admin.v1.ReadVersionsRequest
+	(*ReadVersionsResponse)(nil),        // 18: raftchat.admin.v1.ReadVersionsResponse
+	(*MessageVersion)(nil),              // 19: raftchat.admin.v1.MessageVersion
+	(*ReadFileRequest)(nil),             // 20: raftchat.admin.v1.ReadFileRequest
+	(*ReadFileResponse)(nil),            // 21: raftchat.admin.v1.ReadFileResponse
+	(*ImportMessagesRequest)(nil),       // 22: raftchat.admin.v1.ImportMessagesRequest
+	(*ImportedRoomDetails)(nil),         // 23: raftchat.admin.v1.ImportedRoomDetails
+	(*ImportedMembership)(nil),          // 24: raftchat.admin.v1.ImportedMembership
+	(*ImportedUser)(nil),                // 25: raftchat.admin.v1.ImportedUser
+	(*ImportedMessage)(nil),             // 26: raftchat.admin.v1.ImportedMessage
+	(*ImportedReaction)(nil),            // 27: raftchat.admin.v1.ImportedReaction
+	(*ImportMessagesResponse)(nil),      // 28: raftchat.admin.v1.ImportMessagesResponse
+	(*ImportNote)(nil),                  // 29: raftchat.admin.v1.ImportNote
+	(*ImportFileRequest)(nil),           // 30: raftchat.admin.v1.ImportFileRequest
+	(*ImportFileResponse)(nil),          // 31: raftchat.admin.v1.ImportFileResponse
+	(*ExportRoomsRequest)(nil),          // 32: raftchat.admin.v1.ExportRoomsRequest
+	(*ExportRoomsResponse)(nil),         // 33: raftchat.admin.v1.ExportRoomsResponse
+	(*ExportedRecord)(nil),              // 34: raftchat.admin.v1.ExportedRecord
+	(*ExportUsersRequest)(nil),          // 35: raftchat.admin.v1.ExportUsersRequest
+	(*ExportUsersResponse)(nil),         // 36: raftchat.admin.v1.ExportUsersResponse
+	nil,                                 // 37: raftchat.admin.v1.ImportMessagesRequest.DisplayNamesEntry
+	nil,                                 // 38: raftchat.admin.v1.ImportMessagesRequest.UserSourceIdsEntry
+	(*chatpb.Rules)(nil),                // 39: raftchat.v1.Rules
+	(*chatpb.Room)(nil),                 // 40: raftchat.v1.Room
+	(*chatpb.SendRequest)(nil),          // 41: raftchat.v1.SendRequest
+	(*chatpb.Receipt)(nil),              // 42: raftchat.v1.Receipt
+	(*chatpb.AppendMessageRequest)(nil), // 43: raftchat.v1.AppendMessageRequest
+	(*chatpb.UpdateMessageRequest)(nil), // 44: raftchat.v1.UpdateMessageRequest
+	(*chatpb.ListMessagesRequest)(nil),  // 45: raftchat.v1.ListMessagesRequest
+	(*chatpb.ListMessagesResponse)(nil), // 46: raftchat.v1.ListMessagesResponse
+	(*chatpb.Attachment)(nil),           // 47: raftchat.v1.Attachment
+	(*timestamppb.Timestamp)(nil),       // 48: google.protobuf.Timestamp
+	(chatpb.MemberRole)(0),              // 49: raftchat.v1.MemberRole
+	(*chatpb.NotificationSettings)(nil), // 50: raftchat.v1.NotificationSettings
+	(chatpb.AccountKind)(0),             // 51: raftchat.v1.AccountKind
+	(*chatpb.Privacy)(nil),              // 52: raftchat.v1.Privacy
 }
 var file_raftchat_admin_v1_host_proto_depIdxs = []int32{
-	36, // 0: raftchat.admin.v1.EnsureRoomRequest.rules:type_name -> raftchat.v1.Rules
-	37, // 1: raftchat.admin.v1.EnsureRoomResponse.room:type_name -> raftchat.v1.Room
-	37, // 2: raftchat.admin.v1.FindRoomResponse.room:type_name -> raftchat.v1.Room
-	38, // 3: raftchat.admin.v1.PostRequest.message:type_name -> raftchat.v1.SendRequest
-	39, // 4: raftchat.admin.v1.PostResponse.receipt:type_name -> raftchat.v1.Receipt
-	40, // 5: raftchat.admin.v1.AppendPostRequest.append:type_name -> raftchat.v1.AppendMessageRequest
-	41, // 6: raftchat.admin.v1.UpdatePostRequest.update:type_name -> raftchat.v1.UpdateMessageRequest
-	42, // 7: raftchat.admin.v1.ReadMessagesRequest.query:type_name -> raftchat.v1.ListMessagesRequest
-	43, // 8: raftchat.admin.v1.ReadMessagesResponse.page:type_name -> raftchat.v1.ListMessagesResponse
-	44, // 9: raftchat.admin.v1.ReadFileResponse.attachment:type_name -> raftchat.v1.Attachment
-	23, // 10: raftchat.admin.v1.ImportMessagesRequest.messages:type_name -> raftchat.admin.v1.ImportedMessage
-	34, // 11: raftchat.admin.v1.ImportMessagesRequest.display_names:type_name -> raftchat.admin.v1.ImportMessagesRequest.DisplayNamesEntry
-	35, // 12: raftchat.admin.v1.ImportMessagesRequest.user_source_ids:type_name -> raftchat.admin.v1.ImportMessagesRequest.UserSourceIdsEntry
-	20, // 13: raftchat.admin.v1.ImportMessagesRequest.details:type_name -> raftchat.admin.v1.ImportedRoomDetails
-	21, // 14: raftchat.admin.v1.ImportMessagesRequest.memberships:type_name -> raftchat.admin.v1.ImportedMembership
-	22, // 15: raftchat.admin.v1.ImportMessagesRequest.users:type_name -> raftchat.admin.v1.ImportedUser
-	45, // 16: raftchat.admin.v1.ImportMessagesRequest.export_time:type_name -> google.protobuf.Timestamp
-	36, // 17: raftchat.admin.v1.ImportedRoomDetails.rules:type_name -> raftchat.v1.Rules
-	45, // 18: raftchat.admin.v1.ImportedRoomDetails.create_time:type_name -> google.protobuf.Timestamp
-	46, // 19: raftchat.admin.v1.ImportedMembership.role:type_name -> raftchat.v1.MemberRole
-	46, // 20: raftchat.admin.v1.ImportedMembership.restricted_by:type_name -> raftchat.v1.MemberRole
-	45, // 21: raftchat.admin.v1.ImportedMembership.first_visible_time:type_name -> google.protobuf.Timestamp
-	47, // 22: raftchat.admin.v1.ImportedMembership.notification_settings:type_name -> raftchat.v1.NotificationSettings
-	48, // 23: raftchat.admin.v1.ImportedUser.kind:type_name -> raftchat.v1.AccountKind
-	49, // 24: raftchat.admin.v1.ImportedUser.privacy:type_name -> raftchat.v1.Privacy
-	45, // 25: raftchat.admin.v1.ImportedUser.create_time:type_name -> google.protobuf.Timestamp
-	45, // 26: raftchat.admin.v1.ImportedUser.login_time:type_name -> google.protobuf.Timestamp
-	45, // 27: raftchat.admin.v1.ImportedMessage.create_time:type_name -> google.protobuf.Timestamp
-	45, // 28: raftchat.admin.v1.ImportedMessage.update_time:type_name -> google.protobuf.Timestamp
-	24, // 29: raftchat.admin.v1.ImportedMessage.reactions:type_name -> raftchat.admin.v1.ImportedReaction
-	44, // 30: raftchat.admin.v1.ImportedMessage.attachments:type_name -> raftchat.v1.Attachment
-	26, // 31: raftchat.admin.v1.ImportMessagesResponse.notes:type_name -> raftchat.admin.v1.ImportNote
-	0,  // 32: raftchat.admin.v1.ImportNote.kind:type_name -> raftchat.admin.v1.ImportNoteKind
-	44, // 33: raftchat.admin.v1.ImportFileResponse.attachment:type_name -> raftchat.v1.Attachment
-	31, // 34: raftchat.admin.v1.ExportRoomsResponse.records:type_name -> raftchat.admin.v1.ExportedRecord
-	19, // 35: raftchat.admin.v1.ExportedRecord.room:type_name -> raftchat.admin.v1.ImportMessagesRequest
-	23, // 36: raftchat.admin.v1.ExportedRecord.message:type_name -> raftchat.admin.v1.ImportedMessage
-	21, // 37: raftchat.admin.v1.ExportedRecord.membership:type_name -> raftchat.admin.v1.ImportedMembership
-	22, // 38: raftchat.admin.v1.ExportUsersResponse.users:type_name -> raftchat.admin.v1.ImportedUser
-	1,  // 39: raftchat.admin.v1.HostService.EnsureUser:input_type -> raftchat.admin.v1.EnsureUserRequest
-	3,  // 40: raftchat.admin.v1.HostService.EnsureRoom:input_type -> raftchat.admin.v1.EnsureRoomRequest
-	5,  // 41: raftchat.admin.v1.HostService.FindRoom:input_type -> raftchat.admin.v1.FindRoomRequest
-	7,  // 42: raftchat.admin.v1.HostService.RemoveMembers:input_type -> raftchat.admin.v1.RemoveMembersRequest
-	9,  // 43: raftchat.admin.v1.HostService.Post:input_type -> raftchat.admin.v1.PostRequest
-	11, // 44: raftchat.admin.v1.HostService.AppendPost:input_type -> raftchat.admin.v1.AppendPostRequest
-	13, // 45: raftchat.admin.v1.HostService.UpdatePost:input_type -> raftchat.admin.v1.UpdatePostRequest
-	15, // 46: raftchat.admin.v1.HostService.ReadMessages:input_type -> raftchat.admin.v1.ReadMessagesRequest
-	17, // 47: raftchat.admin.v1.HostService.ReadFile:input_type -> raftchat.admin.v1.ReadFileRequest
-	19, // 48: raftchat.admin.v1.HostService.ImportMessages:input_type -> raftchat.admin.v1.ImportMessagesRequest
-	27, // 49: raftchat.admin.v1.HostService.ImportFile:input_type -> raftchat.admin.v1.ImportFileRequest
-	29, // 50: raftchat.admin.v1.HostService.ExportRooms:input_type -> raftchat.admin.v1.ExportRoomsRequest
-	32, // 51: raftchat.admin.v1.HostService.ExportUsers:input_type -> raftchat.admin.v1.ExportUsersRequest
-	2,  // 52: raftchat.admin.v1.HostService.EnsureUser:output_type -> raftchat.admin.v1.EnsureUserResponse
-	4,  // 53: raftchat.admin.v1.HostService.EnsureRoom:output_type -> raftchat.admin.v1.EnsureRoomResponse
-	6,  // 54: raftchat.admin.v1.HostService.FindRoom:output_type -> raftchat.admin.v1.FindRoomResponse
-	8,  // 55: raftchat.admin.v1.HostService.RemoveMembers:output_type -> raftchat.admin.v1.RemoveMembersResponse
-	10, // 56: raftchat.admin.v1.HostService.Post:output_type -> raftchat.admin.v1.PostResponse
-	12, // 57: raftchat.admin.v1.HostService.AppendPost:output_type -> raftchat.admin.v1.AppendPostResponse
-	14, // 58: raftchat.admin.v1.HostService.UpdatePost:output_type -> raftchat.admin.v1.UpdatePostResponse
-	16, // 59: raftchat.admin.v1.HostService.ReadMessages:output_type -> raftchat.admin.v1.ReadMessagesResponse
-	18, // 60: raftchat.admin.v1.HostService.ReadFile:output_type -> raftchat.admin.v1.ReadFileResponse
-	25, // 61: raftchat.admin.v1.HostService.ImportMessages:output_type -> raftchat.admin.v1.ImportMessagesResponse
-	28, // 62: raftchat.admin.v1.HostService.ImportFile:output_type -> raftchat.admin.v1.ImportFileResponse
-	30, // 63: raftchat.admin.v1.HostService.ExportRooms:output_type -> raftchat.admin.v1.ExportRoomsResponse
-	33, // 64: raftchat.admin.v1.HostService.ExportUsers:output_type -> raftchat.admin.v1.ExportUsersResponse
-	52, // [52:65] is the sub-list for method output_type
-	39, // [39:52] is the sub-list for method input_type
-	39, // [39:39] is the sub-list for extension type_name
-	39, // [39:39] is the sub-list for extension extendee
-	0,  // [0:39] is the sub-list for field type_name
+	39, // 0: raftchat.admin.v1.EnsureRoomRequest.rules:type_name -> raftchat.v1.Rules
+	40, // 1: raftchat.admin.v1.EnsureRoomResponse.room:type_name -> raftchat.v1.Room
+	40, // 2: raftchat.admin.v1.FindRoomResponse.room:type_name -> raftchat.v1.Room
+	41, // 3: raftchat.admin.v1.PostRequest.message:type_name -> raftchat.v1.SendRequest
+	42, // 4: raftchat.admin.v1.PostResponse.receipt:type_name -> raftchat.v1.Receipt
+	43, // 5: raftchat.admin.v1.AppendPostRequest.append:type_name -> raftchat.v1.AppendMessageRequest
+	44, // 6: raftchat.admin.v1.UpdatePostRequest.update:type_name -> raftchat.v1.UpdateMessageRequest
+	45, // 7: raftchat.admin.v1.ReadMessagesRequest.query:type_name -> raftchat.v1.ListMessagesRequest
+	46, // 8: raftchat.admin.v1.ReadMessagesResponse.page:type_name -> raftchat.v1.ListMessagesResponse
+	19, // 9: raftchat.admin.v1.ReadVersionsResponse.versions:type_name -> raftchat.admin.v1.MessageVersion
+	47, // 10: raftchat.admin.v1.MessageVersion.attachments:type_name -> raftchat.v1.Attachment
+	48, // 11: raftchat.admin.v1.MessageVersion.create_time:type_name -> google.protobuf.Timestamp
+	48, // 12: raftchat.admin.v1.MessageVersion.replace_time:type_name -> google.protobuf.Timestamp
+	47, // 13: raftchat.admin.v1.ReadFileResponse.attachment:type_name -> raftchat.v1.Attachment
+	26, // 14: raftchat.admin.v1.ImportMessagesRequest.messages:type_name -> raftchat.admin.v1.ImportedMessage
+	37, // 15: raftchat.admin.v1.ImportMessagesRequest.display_names:type_name -> raftchat.admin.v1.ImportMessagesRequest.DisplayNamesEntry
+	38, // 16: raftchat.admin.v1.ImportMessagesRequest.user_source_ids:type_name -> raftchat.admin.v1.ImportMessagesRequest.UserSourceIdsEntry
+	23, // 17: raftchat.admin.v1.ImportMessagesRequest.details:type_name -> raftchat.admin.v1.ImportedRoomDetails
+	24, // 18: raftchat.admin.v1.ImportMessagesRequest.memberships:type_name -> raftchat.admin.v1.ImportedMembership
+	25, // 19: raftchat.admin.v1.ImportMessagesRequest.users:type_name -> raftchat.admin.v1.ImportedUser
+	48, // 20: raftchat.admin.v1.ImportMessagesRequest.export_time:type_name -> google.protobuf.Timestamp
+	39, // 21: raftchat.admin.v1.ImportedRoomDetails.rules:type_name -> raftchat.v1.Rules
+	48, // 22: raftchat.admin.v1.ImportedRoomDetails.create_time:type_name -> google.protobuf.Timestamp
+	49, // 23: raftchat.admin.v1.ImportedMembership.role:type_name -> raftchat.v1.MemberRole
+	49, // 24: raftchat.admin.v1.ImportedMembership.restricted_by:type_name -> raftchat.v1.MemberRole
+	48, // 25: raftchat.admin.v1.ImportedMembership.first_visible_time:type_name -> google.protobuf.Timestamp
+	50, // 26: raftchat.admin.v1.ImportedMembership.notification_settings:type_name -> raftchat.v1.NotificationSettings
+	51, // 27: raftchat.admin.v1.ImportedUser.kind:type_name -> raftchat.v1.AccountKind
+	52, // 28: raftchat.admin.v1.ImportedUser.privacy:type_name -> raftchat.v1.Privacy
+	48, // 29: raftchat.admin.v1.ImportedUser.create_time:type_name -> google.protobuf.Timestamp
+	48, // 30: raftchat.admin.v1.ImportedUser.login_time:type_name -> google.protobuf.Timestamp
+	48, // 31: raftchat.admin.v1.ImportedMessage.create_time:type_name -> google.protobuf.Timestamp
+	48, // 32: raftchat.admin.v1.ImportedMessage.update_time:type_name -> google.protobuf.Timestamp
+	27, // 33: raftchat.admin.v1.ImportedMessage.reactions:type_name -> raftchat.admin.v1.ImportedReaction
+	47, // 34: raftchat.admin.v1.ImportedMessage.attachments:type_name -> raftchat.v1.Attachment
+	19, // 35: raftchat.admin.v1.ImportedMessage.versions:type_name -> raftchat.admin.v1.MessageVersion
+	29, // 36: raftchat.admin.v1.ImportMessagesResponse.notes:type_name -> raftchat.admin.v1.ImportNote
+	0,  // 37: raftchat.admin.v1.ImportNote.kind:type_name -> raftchat.admin.v1.ImportNoteKind
+	47, // 38: raftchat.admin.v1.ImportFileResponse.attachment:type_name -> raftchat.v1.Attachment
+	34, // 39: raftchat.admin.v1.ExportRoomsResponse.records:type_name -> raftchat.admin.v1.ExportedRecord
+	22, // 40: raftchat.admin.v1.ExportedRecord.room:type_name -> raftchat.admin.v1.ImportMessagesRequest
+	26, // 41: raftchat.admin.v1.ExportedRecord.message:type_name -> raftchat.admin.v1.ImportedMessage
+	24, // 42: raftchat.admin.v1.ExportedRecord.membership:type_name -> raftchat.admin.v1.ImportedMembership
+	25, // 43: raftchat.admin.v1.ExportUsersResponse.users:type_name -> raftchat.admin.v1.ImportedUser
+	1,  // 44: raftchat.admin.v1.HostService.EnsureUser:input_type -> raftchat.admin.v1.EnsureUserRequest
+	3,  // 45: raftchat.admin.v1.HostService.EnsureRoom:input_type -> raftchat.admin.v1.EnsureRoomRequest
+	5,  // 46: raftchat.admin.v1.HostService.FindRoom:input_type -> raftchat.admin.v1.FindRoomRequest
+	7,  // 47: raftchat.admin.v1.HostService.RemoveMembers:input_type -> raftchat.admin.v1.RemoveMembersRequest
+	9,  // 48: raftchat.admin.v1.HostService.Post:input_type -> raftchat.admin.v1.PostRequest
+	11, // 49: raftchat.admin.v1.HostService.AppendPost:input_type -> raftchat.admin.v1.AppendPostRequest
+	13, // 50: raftchat.admin.v1.HostService.UpdatePost:input_type -> raftchat.admin.v1.UpdatePostRequest
+	15, // 51: raftchat.admin.v1.HostService.ReadMessages:input_type -> raftchat.admin.v1.ReadMessagesRequest
+	20, // 52: raftchat.admin.v1.HostService.ReadFile:input_type -> raftchat.admin.v1.ReadFileRequest
+	22, // 53: raftchat.admin.v1.HostService.ImportMessages:input_type -> raftchat.admin.v1.ImportMessagesRequest
+	30, // 54: raftchat.admin.v1.HostService.ImportFile:input_type -> raftchat.admin.v1.ImportFileRequest
+	32, // 55: raftchat.admin.v1.HostService.ExportRooms:input_type -> raftchat.admin.v1.ExportRoomsRequest
+	35, // 56: raftchat.admin.v1.HostService.ExportUsers:input_type -> raftchat.admin.v1.ExportUsersRequest
+	2,  // 57: raftchat.admin.v1.HostService.EnsureUser:output_type -> raftchat.admin.v1.EnsureUserResponse
+	4,  // 58: raftchat.admin.v1.HostService.EnsureRoom:output_type -> raftchat.admin.v1.EnsureRoomResponse
+	6,  // 59: raftchat.admin.v1.HostService.FindRoom:output_type -> raftchat.admin.v1.FindRoomResponse
+	8,  // 60: raftchat.admin.v1.HostService.RemoveMembers:output_type -> raftchat.admin.v1.RemoveMembersResponse
+	10, // 61: raftchat.admin.v1.HostService.Post:output_type -> raftchat.admin.v1.PostResponse
+	12, // 62: raftchat.admin.v1.HostService.AppendPost:output_type -> raftchat.admin.v1.AppendPostResponse
+	14, // 63: raftchat.admin.v1.HostService.UpdatePost:output_type -> raftchat.admin.v1.UpdatePostResponse
+	16, // 64: raftchat.admin.v1.HostService.ReadMessages:output_type -> raftchat.admin.v1.ReadMessagesResponse
+	21, // 65: raftchat.admin.v1.HostService.ReadFile:output_type -> raftchat.admin.v1.ReadFileResponse
+	28, // 66: raftchat.admin.v1.HostService.ImportMessages:output_type -> raftchat.admin.v1.ImportMessagesResponse
+	31, // 67: raftchat.admin.v1.HostService.ImportFile:output_type -> raftchat.admin.v1.ImportFileResponse
+	33, // 68: raftchat.admin.v1.HostService.ExportRooms:output_type -> raftchat.admin.v1.ExportRoomsResponse
+	36, // 69: raftchat.admin.v1.HostService.ExportUsers:output_type -> raftchat.admin.v1.ExportUsersResponse
+	57, // [57:70] is the sub-list for method output_type
+	44, // [44:57] is the sub-list for method input_type
+	44, // [44:44] is the sub-list for extension type_name
+	44, // [44:44] is the sub-list for extension extendee
+	0,  // [0:44] is the sub-list for field type_name
 }
 
 func init() { file_raftchat_admin_v1_host_proto_init() }
@@ -3029,7 +3358,7 @@ func file_raftchat_admin_v1_host_proto_init() {
 	}
 	file_raftchat_admin_v1_host_proto_msgTypes[0].OneofWrappers = []any{}
 	file_raftchat_admin_v1_host_proto_msgTypes[2].OneofWrappers = []any{}
-	file_raftchat_admin_v1_host_proto_msgTypes[30].OneofWrappers = []any{
+	file_raftchat_admin_v1_host_proto_msgTypes[33].OneofWrappers = []any{
 		(*ExportedRecord_Room)(nil),
 		(*ExportedRecord_Message)(nil),
 		(*ExportedRecord_Membership)(nil),
@@ -3040,7 +3369,7 @@ func file_raftchat_admin_v1_host_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_raftchat_admin_v1_host_proto_rawDesc), len(file_raftchat_admin_v1_host_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   35,
+			NumMessages:   38,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -137,8 +137,8 @@ type HostServiceClient interface {
 	//
 	// Reasons: NO_SUCH_ROOM (NOT_FOUND).
 	ReadMessages(ctx context.Context, in *ReadMessagesRequest, opts ...grpc.CallOption) (*ReadMessagesResponse, error)
-	// ReadFile returns a part of any stored file that a message, an avatar or a
-	// report has. Compare the whole content with Attachment.sha256.
+	// ReadFile returns a part of any stored file that a message, a version, an
+	// avatar or a report has. Compare the whole content with Attachment.sha256.
 	//
 	// Reasons: those of raftchat.v1.FileService.DownloadFile.
 	ReadFile(ctx context.Context, in *ReadFileRequest, opts ...grpc.CallOption) (*ReadFileResponse, error)
@@ -205,9 +205,9 @@ type HostServiceClient interface {
 	// takes. AdminService.ListRooms finds their IDs, ExportUsers describes the
 	// users whom the records name, and ReadFile returns their files.
 	//
-	// An export has nothing that is deleted, erased or expired. It is not a
-	// snapshot: each page has the state at its own time. A page token is valid on
-	// all nodes.
+	// An export has nothing that is erased or expired, and a deleted message only
+	// if it has versions. It is not a snapshot: each page has the state at its own
+	// time. A page token is valid on all nodes.
 	ExportRooms(ctx context.Context, in *ExportRoomsRequest, opts ...grpc.CallOption) (*ExportRoomsResponse, error)
 	// ExportUsers returns the accounts of some users, in the form that
 	// ImportMessages takes. It returns no passwords, sessions or rights of
@@ -456,8 +456,8 @@ type HostServiceServer interface {
 	//
 	// Reasons: NO_SUCH_ROOM (NOT_FOUND).
 	ReadMessages(context.Context, *ReadMessagesRequest) (*ReadMessagesResponse, error)
-	// ReadFile returns a part of any stored file that a message, an avatar or a
-	// report has. Compare the whole content with Attachment.sha256.
+	// ReadFile returns a part of any stored file that a message, a version, an
+	// avatar or a report has. Compare the whole content with Attachment.sha256.
 	//
 	// Reasons: those of raftchat.v1.FileService.DownloadFile.
 	ReadFile(context.Context, *ReadFileRequest) (*ReadFileResponse, error)
@@ -524,9 +524,9 @@ type HostServiceServer interface {
 	// takes. AdminService.ListRooms finds their IDs, ExportUsers describes the
 	// users whom the records name, and ReadFile returns their files.
 	//
-	// An export has nothing that is deleted, erased or expired. It is not a
-	// snapshot: each page has the state at its own time. A page token is valid on
-	// all nodes.
+	// An export has nothing that is erased or expired, and a deleted message only
+	// if it has versions. It is not a snapshot: each page has the state at its own
+	// time. A page token is valid on all nodes.
 	ExportRooms(context.Context, *ExportRoomsRequest) (*ExportRoomsResponse, error)
 	// ExportUsers returns the accounts of some users, in the form that
 	// ImportMessages takes. It returns no passwords, sessions or rights of

@@ -350,6 +350,7 @@ type AccountServiceClient interface {
 	//
 	// Reasons: as for ChangePassword, except that the guests of CreateGuest are
 	// allowed. The application's guests get HOST_ACCOUNTS, like its other users.
+	// LEGAL_HOLD (FAILED_PRECONDITION) while a room of the user is on a legal hold.
 	//
 	// Retry: safe. After a success, a retry with the same token fails with
 	// UNAUTHENTICATED, because the session has ended.
@@ -941,6 +942,7 @@ type AccountServiceServer interface {
 	//
 	// Reasons: as for ChangePassword, except that the guests of CreateGuest are
 	// allowed. The application's guests get HOST_ACCOUNTS, like its other users.
+	// LEGAL_HOLD (FAILED_PRECONDITION) while a room of the user is on a legal hold.
 	//
 	// Retry: safe. After a success, a retry with the same token fails with
 	// UNAUTHENTICATED, because the session has ended.

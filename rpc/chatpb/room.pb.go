@@ -338,6 +338,13 @@ type Room struct {
 	// Whether the room has ever had more than 100 members, or a Rules.send above
 	// MEMBER. RoomService.ListMembers says whom such a room hides, and from whom.
 	HidesAudience bool `protobuf:"varint,53,opt,name=hides_audience,json=hidesAudience,proto3" json:"hides_audience,omitempty"`
+	// Whether the room and its threads keep what edits and deletions replace. Only
+	// the application can read these versions, so tell the user. The owner can then
+	// neither delete the room nor change its retention. Not set for a thread.
+	KeepsVersions bool `protobuf:"varint,55,opt,name=keeps_versions,json=keepsVersions,proto3" json:"keeps_versions,omitempty"`
+	// See raftchat.admin.v1.AdminService.SetRecordKeeping. Only set for operators
+	// and the application.
+	LegalHold     bool `protobuf:"varint,56,opt,name=legal_hold,json=legalHold,proto3" json:"legal_hold,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -557,6 +564,20 @@ func (x *Room) GetAvatarFromHost() bool {
 func (x *Room) GetHidesAudience() bool {
 	if x != nil {
 		return x.HidesAudience
+	}
+	return false
+}
+
+func (x *Room) GetKeepsVersions() bool {
+	if x != nil {
+		return x.KeepsVersions
+	}
+	return false
+}
+
+func (x *Room) GetLegalHold() bool {
+	if x != nil {
+		return x.LegalHold
 	}
 	return false
 }
@@ -2629,7 +2650,7 @@ var File_raftchat_v1_room_proto protoreflect.FileDescriptor
 
 const file_raftchat_v1_room_proto_rawDesc = "" +
 	"\n" +
-	"\x16raftchat/v1/room.proto\x12\vraftchat.v1\x1a\x1egoogle/protobuf/duration.proto\x1a google/protobuf/field_mask.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x19raftchat/v1/message.proto\"\xdc\a\n" +
+	"\x16raftchat/v1/room.proto\x12\vraftchat.v1\x1a\x1egoogle/protobuf/duration.proto\x1a google/protobuf/field_mask.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x19raftchat/v1/message.proto\"\xa2\b\n" +
 	"\x04Room\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12)\n" +
 	"\x04kind\x18\x02 \x01(\x0e2\x15.raftchat.v1.RoomKindR\x04kind\x12\x12\n" +
@@ -2662,7 +2683,10 @@ const file_raftchat_v1_room_proto_rawDesc = "" +
 	"\barchived\x182 \x01(\bR\barchived\x12#\n" +
 	"\rother_members\x183 \x03(\tR\fotherMembers\x12(\n" +
 	"\x10avatar_from_host\x184 \x01(\bR\x0eavatarFromHost\x12%\n" +
-	"\x0ehides_audience\x185 \x01(\bR\rhidesAudience\"\xcd\x01\n" +
+	"\x0ehides_audience\x185 \x01(\bR\rhidesAudience\x12%\n" +
+	"\x0ekeeps_versions\x187 \x01(\bR\rkeepsVersions\x12\x1d\n" +
+	"\n" +
+	"legal_hold\x188 \x01(\bR\tlegalHold\"\xcd\x01\n" +
 	"\x14NotificationSettings\x124\n" +
 	"\x05level\x18\x01 \x01(\x0e2\x1e.raftchat.v1.NotificationLevelR\x05level\x12>\n" +
 	"\rmute_end_time\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\vmuteEndTime\x12#\n" +

@@ -103,7 +103,7 @@ type RoomServiceClient interface {
 	// DeleteRoom deletes a room for all members. No user can read it afterwards,
 	// and other users can take its name after 30 days.
 	//
-	// Callers: the owner.
+	// Callers: the owner, unless Room.keeps_versions is set.
 	//
 	// Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED),
 	// NOT_ALLOWED (PERMISSION_DENIED), DIRECT_ROOM (FAILED_PRECONDITION).
@@ -539,7 +539,7 @@ type RoomServiceServer interface {
 	// DeleteRoom deletes a room for all members. No user can read it afterwards,
 	// and other users can take its name after 30 days.
 	//
-	// Callers: the owner.
+	// Callers: the owner, unless Room.keeps_versions is set.
 	//
 	// Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED),
 	// NOT_ALLOWED (PERMISSION_DENIED), DIRECT_ROOM (FAILED_PRECONDITION).

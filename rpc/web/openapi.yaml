@@ -575,6 +575,7 @@ paths:
 
         Reasons: as for ChangePassword, except that the guests of CreateGuest are
         allowed. The application's guests get HOST_ACCOUNTS, like its other users.
+        LEGAL_HOLD (FAILED_PRECONDITION) while a room of the user is on a legal hold.
 
         Retry: safe. After a success, a retry with the same token fails with
         UNAUTHENTICATED, because the session has ended.
@@ -1147,6 +1148,8 @@ paths:
           - INVALID (INVALID_ARGUMENT) while the message has STREAM_STATE_OPEN.
           - REVISION_CHANGED (ABORTED) if the revision in the request differs from
             the revision of the message.
+          - LIMIT (RESOURCE_EXHAUSTED) with Room.keeps_versions, if the message would
+            have more than 100 versions or 256 KiB of them. Send a new message.
           - NOT_ACCEPTED (PERMISSION_DENIED) in a direct room whose other user
             blocks the caller.
 
@@ -1618,7 +1621,7 @@ paths:
         DeleteRoom deletes a room for all members. No user can read it afterwards,
         and other users can take its name after 30 days.
       description: |-
-        Callers: the owner.
+        Callers: the owner, unless Room.keeps_versions is set.
 
         Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED),
         NOT_ALLOWED (PERMISSION_DENIED), DIRECT_ROOM (FAILED_PRECONDITION).
@@ -2270,6 +2273,8 @@ paths:
 
         Reasons: NO_SUCH_USER (NOT_FOUND) if there is nothing to delete or erase. If
         the application has its own users, the ID then stays deleted all the same.
+        LEGAL_HOLD (FAILED_PRECONDITION) names a room on hold in which the user has
+        taken part. Disable the account until the hold ends.
 
         Retry: safe.
       operationId: AdminService_DeleteAccount
@@ -2424,7 +2429,8 @@ paths:
         report keeps its copies until it is resolved. The users of a deleted direct
         room can begin a new one.
       description: |-
-        Reasons: NO_SUCH_ROOM (NOT_FOUND), also if the room is already deleted.
+        Reasons: NO_SUCH_ROOM (NOT_FOUND), also if the room is already deleted, and
+        LEGAL_HOLD (FAILED_PRECONDITION).
 
         Retry: safe.
       operationId: AdminService_DeleteRoom
@@ -2451,7 +2457,8 @@ paths:
         DeleteMessages deletes messages of any room or thread for everybody. Copies
         in reports remain.
       description: |-
-        Reasons: NO_SUCH_MESSAGE (NOT_FOUND). The call then deletes no message.
+        Reasons: NO_SUCH_MESSAGE (NOT_FOUND), and LEGAL_HOLD (FAILED_PRECONDITION) for
+        erase_deleted_senders. The call then deletes no message.
 
         Retry: safe.
       operationId: AdminService_DeleteMessages
@@ -2842,8 +2849,8 @@ paths:
   /raftchat.admin.v1.HostService/ReadFile:
     post:
       summary: |-
-        ReadFile returns a part of any stored file that a message, an avatar or a
-        report has. Compare the whole content with Attachment.sha256.
+        ReadFile returns a part of any stored file that a message, a version, an
+        avatar or a report has. Compare the whole content with Attachment.sha256.
       description: 'Reasons: those of raftchat.v1.FileService.DownloadFile.'
       operationId: HostService_ReadFile
       responses:
@@ -2972,9 +2979,9 @@ paths:
         takes. AdminService.ListRooms finds their IDs, ExportUsers describes the
         users whom the records name, and ReadFile returns their files.
       description: |-
-        An export has nothing that is deleted, erased or expired. It is not a
-        snapshot: each page has the state at its own time. A page token is valid on
-        all nodes.
+        An export has nothing that is erased or expired, and a deleted message only
+        if it has versions. It is not a snapshot: each page has the state at its own
+        time. A page token is valid on all nodes.
       operationId: HostService_ExportRooms
       responses:
         "200":
@@ -3559,6 +3566,11 @@ definitions:
           False makes it active for all. Set it when a case closes or reopens. A new
           message makes the room active again, so post a last message first. A room
           with more than 100 members cannot be archived. It needs feature level 3.
+      keepVersions:
+        type: boolean
+        description: |-
+          Makes the room keep the earlier versions of its messages. False changes
+          nothing; see AdminService.SetRecordKeeping. It needs feature level 3.
   EnsureRoomResponse:
     type: object
     properties:
@@ -4272,8 +4284,16 @@ definitions:
       deleted:
         type: boolean
         description: |-
-          The message was deleted or has expired, and only keeps the place of its
-          thread. It needs nothing but id and create_time.
+          The message was deleted or has expired, and only keeps its versions or the
+          place of its thread. Without versions, it needs only id and create_time.
+      versions:
+        type: array
+        items:
+          $ref: '#/definitions/MessageVersion'
+        description: |-
+          The earlier versions, oldest first: at most 100 with 256 KiB, and one for the
+          deletion. Successive versions name a file that they share by the same URI.
+          They need feature level 3.
     description: ImportedMessage is a message of another chat.
   ImportedReaction:
     type: object
@@ -4317,6 +4337,12 @@ definitions:
         description: |-
           Archives the room for its members, as EnsureRoomRequest.archived does, unless
           a membership says otherwise. It needs feature level 3.
+      keepsVersions:
+        type: boolean
+        description: See AdminService.SetRecordKeeping. It needs feature level 3.
+      legalHold:
+        type: boolean
+        description: It implies keeps_versions.
     description: ImportedRoomDetails has the fields of raftchat.v1.Room with the same
       names.
   ImportedUser:
@@ -4935,6 +4961,65 @@ definitions:
         type: string
         format: uint64
     description: MessageId identifies a message.
+  MessageVersion:
+    type: object
+    properties:
+      text:
+        type: string
+        description: At most 16 KiB.
+      mentions:
+        type: array
+        items:
+          type: string
+        description: The names of the mentioned users.
+      mentionsEveryone:
+        type: boolean
+        description: Whether the version mentions all members.
+      attachments:
+        type: array
+        items:
+          $ref: '#/definitions/Attachment'
+        description: ReadFile returns the stored files.
+      data:
+        type: string
+        description: Custom data.
+      type:
+        type: string
+        description: See raftchat.v1.Message.type.
+      choices:
+        type: array
+        items:
+          type: string
+        description: See raftchat.v1.Message.choices.
+      replyTo:
+        type: string
+        format: uint64
+        description: |-
+          The number of the quoted message. An import takes ImportedMessage.reply_to
+          instead.
+      createTime:
+        type: string
+        format: date-time
+        description: When the message was sent, or got this content by an edit.
+      replaceTime:
+        type: string
+        format: date-time
+        description: When the message was edited or deleted.
+      editor:
+        type: string
+        description: |-
+          The user who has edited or deleted the message. Empty if that caller had no
+          account, or if the account was deleted.
+      byApplication:
+        type: boolean
+        description: Whether the application has made the change, perhaps in the name
+          of editor.
+      deleted:
+        type: boolean
+        description: Whether the change was a deletion.
+    description: |-
+      MessageVersion is the content that an edit or a deletion has replaced. The
+      fields up to reply_to are those of raftchat.v1.Message.
   NotificationLevel:
     type: string
     enum:
@@ -5515,6 +5600,17 @@ definitions:
         description: |-
           Whether the room has ever had more than 100 members, or a Rules.send above
           MEMBER. RoomService.ListMembers says whom such a room hides, and from whom.
+      keepsVersions:
+        type: boolean
+        description: |-
+          Whether the room and its threads keep what edits and deletions replace. Only
+          the application can read these versions, so tell the user. The owner can then
+          neither delete the room nor change its retention. Not set for a thread.
+      legalHold:
+        type: boolean
+        description: |-
+          See raftchat.admin.v1.AdminService.SetRecordKeeping. Only set for operators
+          and the application.
     description: Room is a conversation.
   RoomKind:
     type: string

@@ -108,6 +108,7 @@ const (
 	Kind_KIND_EXPIRE_INVITATIONS           Kind = 76
 	Kind_KIND_EXTEND_BACKUP_WINDOW         Kind = 77
 	Kind_KIND_REPLACE_BACKUP_KEY           Kind = 78
+	Kind_KIND_ADMIN_SET_RECORD_KEEPING     Kind = 80
 )
 
 // Enum value maps for Kind.
@@ -192,6 +193,7 @@ var (
 		76: "KIND_EXPIRE_INVITATIONS",
 		77: "KIND_EXTEND_BACKUP_WINDOW",
 		78: "KIND_REPLACE_BACKUP_KEY",
+		80: "KIND_ADMIN_SET_RECORD_KEEPING",
 	}
 	Kind_value = map[string]int32{
 		"KIND_UNSPECIFIED":                  0,
@@ -273,6 +275,7 @@ var (
 		"KIND_EXPIRE_INVITATIONS":           76,
 		"KIND_EXTEND_BACKUP_WINDOW":         77,
 		"KIND_REPLACE_BACKUP_KEY":           78,
+		"KIND_ADMIN_SET_RECORD_KEEPING":     80,
 	}
 )
 
@@ -681,6 +684,7 @@ const (
 	Reason_REASON_TOO_MANY_STREAMS            Reason = 36
 	Reason_REASON_BACKUP_DELETION_UNCONFIRMED Reason = 37
 	Reason_REASON_BACKUP_WINDOW_NOT_ALLOWED   Reason = 38
+	Reason_REASON_LEGAL_HOLD                  Reason = 39
 )
 
 // Enum value maps for Reason.
@@ -725,6 +729,7 @@ var (
 		36: "REASON_TOO_MANY_STREAMS",
 		37: "REASON_BACKUP_DELETION_UNCONFIRMED",
 		38: "REASON_BACKUP_WINDOW_NOT_ALLOWED",
+		39: "REASON_LEGAL_HOLD",
 	}
 	Reason_value = map[string]int32{
 		"REASON_UNSPECIFIED":                 0,
@@ -766,6 +771,7 @@ var (
 		"REASON_TOO_MANY_STREAMS":            36,
 		"REASON_BACKUP_DELETION_UNCONFIRMED": 37,
 		"REASON_BACKUP_WINDOW_NOT_ALLOWED":   38,
+		"REASON_LEGAL_HOLD":                  39,
 	}
 )
 
@@ -5921,6 +5927,68 @@ func (x *AdminDeleteRoom) GetRoom() uint64 {
 	return 0
 }
 
+// AdminSetRecordKeeping changes the fields of any room that are set in the
+// command. A legal hold also sets keep_versions.
+type AdminSetRecordKeeping struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Room          uint64                 `protobuf:"varint,1,opt,name=room,proto3" json:"room,omitempty"`
+	KeepVersions  *bool                  `protobuf:"varint,2,opt,name=keep_versions,json=keepVersions,proto3,oneof" json:"keep_versions,omitempty"`
+	LegalHold     *bool                  `protobuf:"varint,3,opt,name=legal_hold,json=legalHold,proto3,oneof" json:"legal_hold,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AdminSetRecordKeeping) Reset() {
+	*x = AdminSetRecordKeeping{}
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[74]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AdminSetRecordKeeping) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AdminSetRecordKeeping) ProtoMessage() {}
+
+func (x *AdminSetRecordKeeping) ProtoReflect() protoreflect.Message {
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[74]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AdminSetRecordKeeping.ProtoReflect.Descriptor instead.
+func (*AdminSetRecordKeeping) Descriptor() ([]byte, []int) {
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{74}
+}
+
+func (x *AdminSetRecordKeeping) GetRoom() uint64 {
+	if x != nil {
+		return x.Room
+	}
+	return 0
+}
+
+func (x *AdminSetRecordKeeping) GetKeepVersions() bool {
+	if x != nil && x.KeepVersions != nil {
+		return *x.KeepVersions
+	}
+	return false
+}
+
+func (x *AdminSetRecordKeeping) GetLegalHold() bool {
+	if x != nil && x.LegalHold != nil {
+		return *x.LegalHold
+	}
+	return false
+}
+
 // AdminDeleteMessages is DeleteMessages for any messages.
 type AdminDeleteMessages struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -5934,7 +6002,7 @@ type AdminDeleteMessages struct {
 
 func (x *AdminDeleteMessages) Reset() {
 	*x = AdminDeleteMessages{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[74]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5946,7 +6014,7 @@ func (x *AdminDeleteMessages) String() string {
 func (*AdminDeleteMessages) ProtoMessage() {}
 
 func (x *AdminDeleteMessages) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[74]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5959,7 +6027,7 @@ func (x *AdminDeleteMessages) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminDeleteMessages.ProtoReflect.Descriptor instead.
 func (*AdminDeleteMessages) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{74}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *AdminDeleteMessages) GetRoom() uint64 {
@@ -5994,7 +6062,7 @@ type AdminResolveReport struct {
 
 func (x *AdminResolveReport) Reset() {
 	*x = AdminResolveReport{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[75]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6006,7 +6074,7 @@ func (x *AdminResolveReport) String() string {
 func (*AdminResolveReport) ProtoMessage() {}
 
 func (x *AdminResolveReport) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[75]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6019,7 +6087,7 @@ func (x *AdminResolveReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminResolveReport.ProtoReflect.Descriptor instead.
 func (*AdminResolveReport) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{75}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *AdminResolveReport) GetReport() uint64 {
@@ -6051,7 +6119,7 @@ type AdminUpdateSettings struct {
 
 func (x *AdminUpdateSettings) Reset() {
 	*x = AdminUpdateSettings{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[76]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6063,7 +6131,7 @@ func (x *AdminUpdateSettings) String() string {
 func (*AdminUpdateSettings) ProtoMessage() {}
 
 func (x *AdminUpdateSettings) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[76]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6076,7 +6144,7 @@ func (x *AdminUpdateSettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminUpdateSettings.ProtoReflect.Descriptor instead.
 func (*AdminUpdateSettings) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{76}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *AdminUpdateSettings) GetSettings() *Settings {
@@ -6114,7 +6182,7 @@ type ExtendBackupWindow struct {
 
 func (x *ExtendBackupWindow) Reset() {
 	*x = ExtendBackupWindow{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[77]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6126,7 +6194,7 @@ func (x *ExtendBackupWindow) String() string {
 func (*ExtendBackupWindow) ProtoMessage() {}
 
 func (x *ExtendBackupWindow) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[77]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6139,7 +6207,7 @@ func (x *ExtendBackupWindow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExtendBackupWindow.ProtoReflect.Descriptor instead.
 func (*ExtendBackupWindow) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{77}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *ExtendBackupWindow) GetWindowMs() int64 {
@@ -6171,7 +6239,7 @@ type BackupWindow struct {
 
 func (x *BackupWindow) Reset() {
 	*x = BackupWindow{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[78]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6183,7 +6251,7 @@ func (x *BackupWindow) String() string {
 func (*BackupWindow) ProtoMessage() {}
 
 func (x *BackupWindow) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[78]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6196,7 +6264,7 @@ func (x *BackupWindow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupWindow.ProtoReflect.Descriptor instead.
 func (*BackupWindow) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{78}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *BackupWindow) GetWindowMs() int64 {
@@ -6241,14 +6309,16 @@ type EnsureRoom struct {
 	// An avatar that is not empty then belongs to the application.
 	AvatarUri *string `protobuf:"bytes,9,opt,name=avatar_uri,json=avatarUri,proto3,oneof" json:"avatar_uri,omitempty"`
 	// Archives the room for all members, or makes it active for all.
-	Archived      *bool `protobuf:"varint,10,opt,name=archived,proto3,oneof" json:"archived,omitempty"`
+	Archived *bool `protobuf:"varint,10,opt,name=archived,proto3,oneof" json:"archived,omitempty"`
+	// Sets Room.keeps_versions, but never clears it.
+	KeepVersions  bool `protobuf:"varint,11,opt,name=keep_versions,json=keepVersions,proto3" json:"keep_versions,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *EnsureRoom) Reset() {
 	*x = EnsureRoom{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[79]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6260,7 +6330,7 @@ func (x *EnsureRoom) String() string {
 func (*EnsureRoom) ProtoMessage() {}
 
 func (x *EnsureRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[79]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6273,7 +6343,7 @@ func (x *EnsureRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EnsureRoom.ProtoReflect.Descriptor instead.
 func (*EnsureRoom) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{79}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *EnsureRoom) GetKey() string {
@@ -6346,6 +6416,13 @@ func (x *EnsureRoom) GetArchived() bool {
 	return false
 }
 
+func (x *EnsureRoom) GetKeepVersions() bool {
+	if x != nil {
+		return x.KeepVersions
+	}
+	return false
+}
+
 // RemoveMembers ends memberships and invitations in a room that is not direct.
 type RemoveMembers struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -6358,7 +6435,7 @@ type RemoveMembers struct {
 
 func (x *RemoveMembers) Reset() {
 	*x = RemoveMembers{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[80]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6370,7 +6447,7 @@ func (x *RemoveMembers) String() string {
 func (*RemoveMembers) ProtoMessage() {}
 
 func (x *RemoveMembers) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[80]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6383,7 +6460,7 @@ func (x *RemoveMembers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveMembers.ProtoReflect.Descriptor instead.
 func (*RemoveMembers) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{80}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *RemoveMembers) GetRoom() uint64 {
@@ -6413,7 +6490,7 @@ type PostMessage struct {
 
 func (x *PostMessage) Reset() {
 	*x = PostMessage{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[81]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6425,7 +6502,7 @@ func (x *PostMessage) String() string {
 func (*PostMessage) ProtoMessage() {}
 
 func (x *PostMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[81]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6438,7 +6515,7 @@ func (x *PostMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PostMessage.ProtoReflect.Descriptor instead.
 func (*PostMessage) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{81}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *PostMessage) GetMessage() *SendMessage {
@@ -6465,7 +6542,7 @@ type UpdatePost struct {
 
 func (x *UpdatePost) Reset() {
 	*x = UpdatePost{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[82]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6477,7 +6554,7 @@ func (x *UpdatePost) String() string {
 func (*UpdatePost) ProtoMessage() {}
 
 func (x *UpdatePost) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[82]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6490,7 +6567,7 @@ func (x *UpdatePost) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdatePost.ProtoReflect.Descriptor instead.
 func (*UpdatePost) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{82}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *UpdatePost) GetUpdate() *UpdateMessage {
@@ -6510,7 +6587,7 @@ type AppendPost struct {
 
 func (x *AppendPost) Reset() {
 	*x = AppendPost{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[83]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6522,7 +6599,7 @@ func (x *AppendPost) String() string {
 func (*AppendPost) ProtoMessage() {}
 
 func (x *AppendPost) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[83]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6535,7 +6612,7 @@ func (x *AppendPost) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AppendPost.ProtoReflect.Descriptor instead.
 func (*AppendPost) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{83}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *AppendPost) GetAppend() *AppendMessage {
@@ -6573,7 +6650,7 @@ type Settings struct {
 
 func (x *Settings) Reset() {
 	*x = Settings{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[84]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6585,7 +6662,7 @@ func (x *Settings) String() string {
 func (*Settings) ProtoMessage() {}
 
 func (x *Settings) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[84]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6598,7 +6675,7 @@ func (x *Settings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Settings.ProtoReflect.Descriptor instead.
 func (*Settings) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{84}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *Settings) GetEditWindowMs() int64 {
@@ -6718,7 +6795,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[85]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6730,7 +6807,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[85]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6743,7 +6820,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{85}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *Result) GetReason() Reason {
@@ -6855,14 +6932,17 @@ type ImportMessages_Details struct {
 	// Whether the room hides its audience, whatever its size and rules are.
 	HidesAudience bool `protobuf:"varint,6,opt,name=hides_audience,json=hidesAudience,proto3" json:"hides_audience,omitempty"`
 	// See Room.archived_for_all.
-	Archived      bool `protobuf:"varint,7,opt,name=archived,proto3" json:"archived,omitempty"`
+	Archived bool `protobuf:"varint,7,opt,name=archived,proto3" json:"archived,omitempty"`
+	// As in the record Room.
+	KeepsVersions bool `protobuf:"varint,8,opt,name=keeps_versions,json=keepsVersions,proto3" json:"keeps_versions,omitempty"`
+	LegalHold     bool `protobuf:"varint,9,opt,name=legal_hold,json=legalHold,proto3" json:"legal_hold,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ImportMessages_Details) Reset() {
 	*x = ImportMessages_Details{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[86]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6874,7 +6954,7 @@ func (x *ImportMessages_Details) String() string {
 func (*ImportMessages_Details) ProtoMessage() {}
 
 func (x *ImportMessages_Details) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[86]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6939,6 +7019,20 @@ func (x *ImportMessages_Details) GetArchived() bool {
 	return false
 }
 
+func (x *ImportMessages_Details) GetKeepsVersions() bool {
+	if x != nil {
+		return x.KeepsVersions
+	}
+	return false
+}
+
+func (x *ImportMessages_Details) GetLegalHold() bool {
+	if x != nil {
+		return x.LegalHold
+	}
+	return false
+}
+
 // Membership is the state of a user in the room or in one of its threads.
 type ImportMessages_Membership struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -6966,7 +7060,7 @@ type ImportMessages_Membership struct {
 
 func (x *ImportMessages_Membership) Reset() {
 	*x = ImportMessages_Membership{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[87]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6978,7 +7072,7 @@ func (x *ImportMessages_Membership) String() string {
 func (*ImportMessages_Membership) ProtoMessage() {}
 
 func (x *ImportMessages_Membership) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[87]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7101,7 +7195,7 @@ type ImportMessages_Account struct {
 
 func (x *ImportMessages_Account) Reset() {
 	*x = ImportMessages_Account{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[88]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7113,7 +7207,7 @@ func (x *ImportMessages_Account) String() string {
 func (*ImportMessages_Account) ProtoMessage() {}
 
 func (x *ImportMessages_Account) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[88]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7260,7 +7354,7 @@ type ImportMessages_User struct {
 
 func (x *ImportMessages_User) Reset() {
 	*x = ImportMessages_User{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[89]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7272,7 +7366,7 @@ func (x *ImportMessages_User) String() string {
 func (*ImportMessages_User) ProtoMessage() {}
 
 func (x *ImportMessages_User) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[89]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7353,14 +7447,17 @@ type ImportMessages_Message struct {
 	// The message is only the place of a deleted one, and has no content.
 	Deleted bool `protobuf:"varint,19,opt,name=deleted,proto3" json:"deleted,omitempty"`
 	// The message has no sender, which also holds for a deleted one.
-	System        bool `protobuf:"varint,20,opt,name=system,proto3" json:"system,omitempty"`
+	System bool `protobuf:"varint,20,opt,name=system,proto3" json:"system,omitempty"`
+	// Oldest first. A deleted message with versions has its sender and its
+	// requester.
+	Versions      []*ImportMessages_Version `protobuf:"bytes,21,rep,name=versions,proto3" json:"versions,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ImportMessages_Message) Reset() {
 	*x = ImportMessages_Message{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[90]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7372,7 +7469,7 @@ func (x *ImportMessages_Message) String() string {
 func (*ImportMessages_Message) ProtoMessage() {}
 
 func (x *ImportMessages_Message) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[90]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7528,6 +7625,146 @@ func (x *ImportMessages_Message) GetSystem() bool {
 	return false
 }
 
+func (x *ImportMessages_Message) GetVersions() []*ImportMessages_Version {
+	if x != nil {
+		return x.Versions
+	}
+	return nil
+}
+
+// Version is an earlier content of a message, as in the record Version.
+type ImportMessages_Version struct {
+	state            protoimpl.MessageState `protogen:"open.v1"`
+	Text             string                 `protobuf:"bytes,1,opt,name=text,proto3" json:"text,omitempty"`
+	Mentions         []string               `protobuf:"bytes,2,rep,name=mentions,proto3" json:"mentions,omitempty"`
+	MentionsEveryone bool                   `protobuf:"varint,3,opt,name=mentions_everyone,json=mentionsEveryone,proto3" json:"mentions_everyone,omitempty"`
+	Attachments      []*Attachment          `protobuf:"bytes,4,rep,name=attachments,proto3" json:"attachments,omitempty"`
+	Data             string                 `protobuf:"bytes,5,opt,name=data,proto3" json:"data,omitempty"`
+	Type             string                 `protobuf:"bytes,6,opt,name=type,proto3" json:"type,omitempty"`
+	Choices          []string               `protobuf:"bytes,7,rep,name=choices,proto3" json:"choices,omitempty"`
+	TimeMs           int64                  `protobuf:"varint,8,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"`
+	ReplaceTimeMs    int64                  `protobuf:"varint,9,opt,name=replace_time_ms,json=replaceTimeMs,proto3" json:"replace_time_ms,omitempty"`
+	Editor           *uint32                `protobuf:"varint,10,opt,name=editor,proto3,oneof" json:"editor,omitempty"`
+	ByApplication    bool                   `protobuf:"varint,11,opt,name=by_application,json=byApplication,proto3" json:"by_application,omitempty"`
+	Deleted          bool                   `protobuf:"varint,12,opt,name=deleted,proto3" json:"deleted,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
+}
+
+func (x *ImportMessages_Version) Reset() {
+	*x = ImportMessages_Version{}
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[92]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ImportMessages_Version) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ImportMessages_Version) ProtoMessage() {}
+
+func (x *ImportMessages_Version) ProtoReflect() protoreflect.Message {
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[92]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ImportMessages_Version.ProtoReflect.Descriptor instead.
+func (*ImportMessages_Version) Descriptor() ([]byte, []int) {
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{2, 5}
+}
+
+func (x *ImportMessages_Version) GetText() string {
+	if x != nil {
+		return x.Text
+	}
+	return ""
+}
+
+func (x *ImportMessages_Version) GetMentions() []string {
+	if x != nil {
+		return x.Mentions
+	}
+	return nil
+}
+
+func (x *ImportMessages_Version) GetMentionsEveryone() bool {
+	if x != nil {
+		return x.MentionsEveryone
+	}
+	return false
+}
+
+func (x *ImportMessages_Version) GetAttachments() []*Attachment {
+	if x != nil {
+		return x.Attachments
+	}
+	return nil
+}
+
+func (x *ImportMessages_Version) GetData() string {
+	if x != nil {
+		return x.Data
+	}
+	return ""
+}
+
+func (x *ImportMessages_Version) GetType() string {
+	if x != nil {
+		return x.Type
+	}
+	return ""
+}
+
+func (x *ImportMessages_Version) GetChoices() []string {
+	if x != nil {
+		return x.Choices
+	}
+	return nil
+}
+
+func (x *ImportMessages_Version) GetTimeMs() int64 {
+	if x != nil {
+		return x.TimeMs
+	}
+	return 0
+}
+
+func (x *ImportMessages_Version) GetReplaceTimeMs() int64 {
+	if x != nil {
+		return x.ReplaceTimeMs
+	}
+	return 0
+}
+
+func (x *ImportMessages_Version) GetEditor() uint32 {
+	if x != nil && x.Editor != nil {
+		return *x.Editor
+	}
+	return 0
+}
+
+func (x *ImportMessages_Version) GetByApplication() bool {
+	if x != nil {
+		return x.ByApplication
+	}
+	return false
+}
+
+func (x *ImportMessages_Version) GetDeleted() bool {
+	if x != nil {
+		return x.Deleted
+	}
+	return false
+}
+
 // Reaction lists the users who have the same reaction to a message.
 type ImportMessages_Reaction struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -7539,7 +7776,7 @@ type ImportMessages_Reaction struct {
 
 func (x *ImportMessages_Reaction) Reset() {
 	*x = ImportMessages_Reaction{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[91]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7551,7 +7788,7 @@ func (x *ImportMessages_Reaction) String() string {
 func (*ImportMessages_Reaction) ProtoMessage() {}
 
 func (x *ImportMessages_Reaction) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[91]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7564,7 +7801,7 @@ func (x *ImportMessages_Reaction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportMessages_Reaction.ProtoReflect.Descriptor instead.
 func (*ImportMessages_Reaction) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{2, 5}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{2, 6}
 }
 
 func (x *ImportMessages_Reaction) GetKey() string {
@@ -7593,7 +7830,7 @@ type InterruptMessages_Message struct {
 
 func (x *InterruptMessages_Message) Reset() {
 	*x = InterruptMessages_Message{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[92]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7605,7 +7842,7 @@ func (x *InterruptMessages_Message) String() string {
 func (*InterruptMessages_Message) ProtoMessage() {}
 
 func (x *InterruptMessages_Message) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[92]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7666,7 +7903,7 @@ const file_raftchat_fsm_v1_entry_proto_rawDesc = "" +
 	"\trequester\x18\n" +
 	" \x01(\x04H\x00R\trequester\x88\x01\x01B\f\n" +
 	"\n" +
-	"_requester\"\xca\x15\n" +
+	"_requester\"\xe9\x19\n" +
 	"\x0eImportMessages\x12\x12\n" +
 	"\x04room\x18\x01 \x01(\x04R\x04room\x12\x19\n" +
 	"\broom_key\x18\x02 \x01(\tR\aroomKey\x12\x12\n" +
@@ -7684,7 +7921,7 @@ const file_raftchat_fsm_v1_entry_proto_rawDesc = "" +
 	"\adetails\x18\r \x01(\v2'.raftchat.fsm.v1.ImportMessages.DetailsR\adetails\x12L\n" +
 	"\vmemberships\x18\x0e \x03(\v2*.raftchat.fsm.v1.ImportMessages.MembershipR\vmemberships\x12C\n" +
 	"\baccounts\x18\x0f \x03(\v2'.raftchat.fsm.v1.ImportMessages.AccountR\baccounts\x12$\n" +
-	"\x0eexport_time_ms\x18\x10 \x01(\x04R\fexportTimeMs\x1a\xfd\x01\n" +
+	"\x0eexport_time_ms\x18\x10 \x01(\x04R\fexportTimeMs\x1a\xc3\x02\n" +
 	"\aDetails\x12,\n" +
 	"\x05rules\x18\x01 \x01(\v2\x16.raftchat.fsm.v1.RulesR\x05rules\x12\x1d\n" +
 	"\n" +
@@ -7693,7 +7930,10 @@ const file_raftchat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x04data\x18\x04 \x01(\tR\x04data\x12$\n" +
 	"\x0ecreate_time_ms\x18\x05 \x01(\x03R\fcreateTimeMs\x12%\n" +
 	"\x0ehides_audience\x18\x06 \x01(\bR\rhidesAudience\x12\x1a\n" +
-	"\barchived\x18\a \x01(\bR\barchived\x1a\xa9\x03\n" +
+	"\barchived\x18\a \x01(\bR\barchived\x12%\n" +
+	"\x0ekeeps_versions\x18\b \x01(\bR\rkeepsVersions\x12\x1d\n" +
+	"\n" +
+	"legal_hold\x18\t \x01(\bR\tlegalHold\x1a\xa9\x03\n" +
 	"\n" +
 	"Membership\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\rR\x04user\x12)\n" +
@@ -7734,7 +7974,7 @@ const file_raftchat_fsm_v1_entry_proto_rawDesc = "" +
 	"\bskeleton\x18\x02 \x01(\tR\bskeleton\x12!\n" +
 	"\fdisplay_name\x18\x03 \x01(\tR\vdisplayName\x12 \n" +
 	"\vunconfirmed\x18\x04 \x01(\bR\vunconfirmed\x12\x10\n" +
-	"\x03key\x18\x05 \x01(\x06R\x03key\x1a\x90\x05\n" +
+	"\x03key\x18\x05 \x01(\x06R\x03key\x1a\xd5\x05\n" +
 	"\aMessage\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\x06R\x03key\x12\x16\n" +
 	"\x06sender\x18\x02 \x01(\rR\x06sender\x12\x17\n" +
@@ -7757,9 +7997,25 @@ const file_raftchat_fsm_v1_entry_proto_rawDesc = "" +
 	"\trequester\x18\x11 \x01(\rH\x00R\trequester\x88\x01\x01\x12'\n" +
 	"\x0fshows_requester\x18\x12 \x01(\bR\x0eshowsRequester\x12\x18\n" +
 	"\adeleted\x18\x13 \x01(\bR\adeleted\x12\x16\n" +
-	"\x06system\x18\x14 \x01(\bR\x06systemB\f\n" +
+	"\x06system\x18\x14 \x01(\bR\x06system\x12C\n" +
+	"\bversions\x18\x15 \x03(\v2'.raftchat.fsm.v1.ImportMessages.VersionR\bversionsB\f\n" +
 	"\n" +
-	"_requester\x1a2\n" +
+	"_requester\x1a\x91\x03\n" +
+	"\aVersion\x12\x12\n" +
+	"\x04text\x18\x01 \x01(\tR\x04text\x12\x1a\n" +
+	"\bmentions\x18\x02 \x03(\tR\bmentions\x12+\n" +
+	"\x11mentions_everyone\x18\x03 \x01(\bR\x10mentionsEveryone\x12=\n" +
+	"\vattachments\x18\x04 \x03(\v2\x1b.raftchat.fsm.v1.AttachmentR\vattachments\x12\x12\n" +
+	"\x04data\x18\x05 \x01(\tR\x04data\x12\x12\n" +
+	"\x04type\x18\x06 \x01(\tR\x04type\x12\x18\n" +
+	"\achoices\x18\a \x03(\tR\achoices\x12\x17\n" +
+	"\atime_ms\x18\b \x01(\x03R\x06timeMs\x12&\n" +
+	"\x0freplace_time_ms\x18\t \x01(\x03R\rreplaceTimeMs\x12\x1b\n" +
+	"\x06editor\x18\n" +
+	" \x01(\rH\x00R\x06editor\x88\x01\x01\x12%\n" +
+	"\x0eby_application\x18\v \x01(\bR\rbyApplication\x12\x18\n" +
+	"\adeleted\x18\f \x01(\bR\adeletedB\t\n" +
+	"\a_editor\x1a2\n" +
 	"\bReaction\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05users\x18\x02 \x03(\rR\x05users\",\n" +
@@ -8133,7 +8389,14 @@ const file_raftchat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x04role\x18\x03 \x01(\x0e2\x15.raftchat.fsm.v1.RoleR\x04role\x12\x17\n" +
 	"\aend_ban\x18\x04 \x01(\bR\x06endBan\"%\n" +
 	"\x0fAdminDeleteRoom\x12\x12\n" +
-	"\x04room\x18\x01 \x01(\x04R\x04room\"q\n" +
+	"\x04room\x18\x01 \x01(\x04R\x04room\"\x9a\x01\n" +
+	"\x15AdminSetRecordKeeping\x12\x12\n" +
+	"\x04room\x18\x01 \x01(\x04R\x04room\x12(\n" +
+	"\rkeep_versions\x18\x02 \x01(\bH\x00R\fkeepVersions\x88\x01\x01\x12\"\n" +
+	"\n" +
+	"legal_hold\x18\x03 \x01(\bH\x01R\tlegalHold\x88\x01\x01B\x10\n" +
+	"\x0e_keep_versionsB\r\n" +
+	"\v_legal_hold\"q\n" +
 	"\x13AdminDeleteMessages\x12\x12\n" +
 	"\x04room\x18\x01 \x01(\x04R\x04room\x12\x12\n" +
 	"\x04seqs\x18\x02 \x03(\x04R\x04seqs\x122\n" +
@@ -8154,7 +8417,7 @@ const file_raftchat_fsm_v1_entry_proto_rawDesc = "" +
 	"\fBackupWindow\x12\x1b\n" +
 	"\twindow_ms\x18\x01 \x01(\x03R\bwindowMs\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x04R\brevision\x12\"\n" +
-	"\rfirst_time_ms\x18\x03 \x01(\x03R\vfirstTimeMs\"\x84\x03\n" +
+	"\rfirst_time_ms\x18\x03 \x01(\x03R\vfirstTimeMs\"\xa9\x03\n" +
 	"\n" +
 	"EnsureRoom\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12&\n" +
@@ -8168,7 +8431,8 @@ const file_raftchat_fsm_v1_entry_proto_rawDesc = "" +
 	"\n" +
 	"avatar_uri\x18\t \x01(\tH\x03R\tavatarUri\x88\x01\x01\x12\x1f\n" +
 	"\barchived\x18\n" +
-	" \x01(\bH\x04R\barchived\x88\x01\x01B\x0f\n" +
+	" \x01(\bH\x04R\barchived\x88\x01\x01\x12#\n" +
+	"\rkeep_versions\x18\v \x01(\bR\fkeepVersionsB\x0f\n" +
 	"\r_display_nameB\a\n" +
 	"\x05_dataB\b\n" +
 	"\x06_topicB\r\n" +
@@ -8228,7 +8492,7 @@ const file_raftchat_fsm_v1_entry_proto_rawDesc = "" +
 	"\n" +
 	"over_quota\x18\f \x01(\bR\toverQuota\x12G\n" +
 	"\x0fimport_outcomes\x18\r \x03(\x0e2\x1e.raftchat.fsm.v1.ImportOutcomeR\x0eimportOutcomes\x12\x16\n" +
-	"\x06detail\x18\x0e \x01(\tR\x06detail*\xcd\x0f\n" +
+	"\x06detail\x18\x0e \x01(\tR\x06detail*\xf0\x0f\n" +
 	"\x04Kind\x12\x14\n" +
 	"\x10KIND_UNSPECIFIED\x10\x00\x12\x15\n" +
 	"\x11KIND_FORM_CLUSTER\x10\x01\x12\x19\n" +
@@ -8310,7 +8574,8 @@ const file_raftchat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x17KIND_INTERRUPT_MESSAGES\x10K\x12\x1b\n" +
 	"\x17KIND_EXPIRE_INVITATIONS\x10L\x12\x1d\n" +
 	"\x19KIND_EXTEND_BACKUP_WINDOW\x10M\x12\x1b\n" +
-	"\x17KIND_REPLACE_BACKUP_KEY\x10N*\x8f\x03\n" +
+	"\x17KIND_REPLACE_BACKUP_KEY\x10N\x12!\n" +
+	"\x1dKIND_ADMIN_SET_RECORD_KEEPING\x10P*\x8f\x03\n" +
 	"\rImportOutcome\x12\x1e\n" +
 	"\x1aIMPORT_OUTCOME_UNSPECIFIED\x10\x00\x12 \n" +
 	"\x1cIMPORT_OUTCOME_WITHOUT_REPLY\x10\x01\x12!\n" +
@@ -8351,7 +8616,7 @@ const file_raftchat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x18ACCOUNT_KIND_UNSPECIFIED\x10\x00\x12\x17\n" +
 	"\x13ACCOUNT_KIND_PERSON\x10\x01\x12\x16\n" +
 	"\x12ACCOUNT_KIND_GUEST\x10\x02\x12\x14\n" +
-	"\x10ACCOUNT_KIND_BOT\x10\x03*\xa8\b\n" +
+	"\x10ACCOUNT_KIND_BOT\x10\x03*\xbf\b\n" +
 	"\x06Reason\x12\x16\n" +
 	"\x12REASON_UNSPECIFIED\x10\x00\x12\x12\n" +
 	"\x0eREASON_INVALID\x10\x01\x12\x1d\n" +
@@ -8392,7 +8657,8 @@ const file_raftchat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x14REASON_TEXT_TOO_LONG\x10#\x12\x1b\n" +
 	"\x17REASON_TOO_MANY_STREAMS\x10$\x12&\n" +
 	"\"REASON_BACKUP_DELETION_UNCONFIRMED\x10%\x12$\n" +
-	" REASON_BACKUP_WINDOW_NOT_ALLOWED\x10&B-Z+example.com/chat/internal/state/fsmpb;fsmpbb\x06proto3"
+	" REASON_BACKUP_WINDOW_NOT_ALLOWED\x10&\x12\x15\n" +
+	"\x11REASON_LEGAL_HOLD\x10'B-Z+example.com/chat/internal/state/fsmpb;fsmpbb\x06proto3"
 
 var (
 	file_raftchat_fsm_v1_entry_proto_rawDescOnce sync.Once
@@ -8407,7 +8673,7 @@ func file_raftchat_fsm_v1_entry_proto_rawDescGZIP() []byte {
 }
 
 var file_raftchat_fsm_v1_entry_proto_enumTypes = make([]protoimpl.EnumInfo, 7)
-var file_raftchat_fsm_v1_entry_proto_msgTypes = make([]protoimpl.MessageInfo, 93)
+var file_raftchat_fsm_v1_entry_proto_msgTypes = make([]protoimpl.MessageInfo, 95)
 var file_raftchat_fsm_v1_entry_proto_goTypes = []any{
 	(Kind)(0),                          // 0: raftchat.fsm.v1.Kind
 	(ImportOutcome)(0),                 // 1: raftchat.fsm.v1.ImportOutcome
@@ -8490,73 +8756,77 @@ var file_raftchat_fsm_v1_entry_proto_goTypes = []any{
 	(*AdminReleaseName)(nil),           // 78: raftchat.fsm.v1.AdminReleaseName
 	(*AdminSetRole)(nil),               // 79: raftchat.fsm.v1.AdminSetRole
 	(*AdminDeleteRoom)(nil),            // 80: raftchat.fsm.v1.AdminDeleteRoom
-	(*AdminDeleteMessages)(nil),        // 81: raftchat.fsm.v1.AdminDeleteMessages
-	(*AdminResolveReport)(nil),         // 82: raftchat.fsm.v1.AdminResolveReport
-	(*AdminUpdateSettings)(nil),        // 83: raftchat.fsm.v1.AdminUpdateSettings
-	(*ExtendBackupWindow)(nil),         // 84: raftchat.fsm.v1.ExtendBackupWindow
-	(*BackupWindow)(nil),               // 85: raftchat.fsm.v1.BackupWindow
-	(*EnsureRoom)(nil),                 // 86: raftchat.fsm.v1.EnsureRoom
-	(*RemoveMembers)(nil),              // 87: raftchat.fsm.v1.RemoveMembers
-	(*PostMessage)(nil),                // 88: raftchat.fsm.v1.PostMessage
-	(*UpdatePost)(nil),                 // 89: raftchat.fsm.v1.UpdatePost
-	(*AppendPost)(nil),                 // 90: raftchat.fsm.v1.AppendPost
-	(*Settings)(nil),                   // 91: raftchat.fsm.v1.Settings
-	(*Result)(nil),                     // 92: raftchat.fsm.v1.Result
-	(*ImportMessages_Details)(nil),     // 93: raftchat.fsm.v1.ImportMessages.Details
-	(*ImportMessages_Membership)(nil),  // 94: raftchat.fsm.v1.ImportMessages.Membership
-	(*ImportMessages_Account)(nil),     // 95: raftchat.fsm.v1.ImportMessages.Account
-	(*ImportMessages_User)(nil),        // 96: raftchat.fsm.v1.ImportMessages.User
-	(*ImportMessages_Message)(nil),     // 97: raftchat.fsm.v1.ImportMessages.Message
-	(*ImportMessages_Reaction)(nil),    // 98: raftchat.fsm.v1.ImportMessages.Reaction
-	(*InterruptMessages_Message)(nil),  // 99: raftchat.fsm.v1.InterruptMessages.Message
+	(*AdminSetRecordKeeping)(nil),      // 81: raftchat.fsm.v1.AdminSetRecordKeeping
+	(*AdminDeleteMessages)(nil),        // 82: raftchat.fsm.v1.AdminDeleteMessages
+	(*AdminResolveReport)(nil),         // 83: raftchat.fsm.v1.AdminResolveReport
+	(*AdminUpdateSettings)(nil),        // 84: raftchat.fsm.v1.AdminUpdateSettings
+	(*ExtendBackupWindow)(nil),         // 85: raftchat.fsm.v1.ExtendBackupWindow
+	(*BackupWindow)(nil),               // 86: raftchat.fsm.v1.BackupWindow
+	(*EnsureRoom)(nil),                 // 87: raftchat.fsm.v1.EnsureRoom
+	(*RemoveMembers)(nil),              // 88: raftchat.fsm.v1.RemoveMembers
+	(*PostMessage)(nil),                // 89: raftchat.fsm.v1.PostMessage
+	(*UpdatePost)(nil),                 // 90: raftchat.fsm.v1.UpdatePost
+	(*AppendPost)(nil),                 // 91: raftchat.fsm.v1.AppendPost
+	(*Settings)(nil),                   // 92: raftchat.fsm.v1.Settings
+	(*Result)(nil),                     // 93: raftchat.fsm.v1.Result
+	(*ImportMessages_Details)(nil),     // 94: raftchat.fsm.v1.ImportMessages.Details
+	(*ImportMessages_Membership)(nil),  // 95: raftchat.fsm.v1.ImportMessages.Membership
+	(*ImportMessages_Account)(nil),     // 96: raftchat.fsm.v1.ImportMessages.Account
+	(*ImportMessages_User)(nil),        // 97: raftchat.fsm.v1.ImportMessages.User
+	(*ImportMessages_Message)(nil),     // 98: raftchat.fsm.v1.ImportMessages.Message
+	(*ImportMessages_Version)(nil),     // 99: raftchat.fsm.v1.ImportMessages.Version
+	(*ImportMessages_Reaction)(nil),    // 100: raftchat.fsm.v1.ImportMessages.Reaction
+	(*InterruptMessages_Message)(nil),  // 101: raftchat.fsm.v1.InterruptMessages.Message
 }
 var file_raftchat_fsm_v1_entry_proto_depIdxs = []int32{
-	8,  // 0: raftchat.fsm.v1.Entry.commands:type_name -> raftchat.fsm.v1.Command
-	0,  // 1: raftchat.fsm.v1.Command.kind:type_name -> raftchat.fsm.v1.Kind
-	97, // 2: raftchat.fsm.v1.ImportMessages.messages:type_name -> raftchat.fsm.v1.ImportMessages.Message
-	96, // 3: raftchat.fsm.v1.ImportMessages.users:type_name -> raftchat.fsm.v1.ImportMessages.User
-	93, // 4: raftchat.fsm.v1.ImportMessages.details:type_name -> raftchat.fsm.v1.ImportMessages.Details
-	94, // 5: raftchat.fsm.v1.ImportMessages.memberships:type_name -> raftchat.fsm.v1.ImportMessages.Membership
-	95, // 6: raftchat.fsm.v1.ImportMessages.accounts:type_name -> raftchat.fsm.v1.ImportMessages.Account
-	5,  // 7: raftchat.fsm.v1.SetHostProfile.kind:type_name -> raftchat.fsm.v1.AccountKind
-	3,  // 8: raftchat.fsm.v1.CreateRoom.kind:type_name -> raftchat.fsm.v1.RoomKind
-	38, // 9: raftchat.fsm.v1.CreateRoom.rules:type_name -> raftchat.fsm.v1.Rules
-	38, // 10: raftchat.fsm.v1.UpdateRoom.rules:type_name -> raftchat.fsm.v1.Rules
-	4,  // 11: raftchat.fsm.v1.SetRole.role:type_name -> raftchat.fsm.v1.Role
-	29, // 12: raftchat.fsm.v1.UpdateNotificationSettings.settings:type_name -> raftchat.fsm.v1.NotificationSettings
-	2,  // 13: raftchat.fsm.v1.NotificationSettings.level:type_name -> raftchat.fsm.v1.NotificationLevel
-	4,  // 14: raftchat.fsm.v1.Rules.send:type_name -> raftchat.fsm.v1.Role
-	4,  // 15: raftchat.fsm.v1.Rules.invite:type_name -> raftchat.fsm.v1.Role
-	4,  // 16: raftchat.fsm.v1.Rules.update:type_name -> raftchat.fsm.v1.Role
-	4,  // 17: raftchat.fsm.v1.Rules.react:type_name -> raftchat.fsm.v1.Role
-	4,  // 18: raftchat.fsm.v1.Rules.mention_everyone:type_name -> raftchat.fsm.v1.Role
-	4,  // 19: raftchat.fsm.v1.Rules.pin:type_name -> raftchat.fsm.v1.Role
-	4,  // 20: raftchat.fsm.v1.Rules.thread_reply:type_name -> raftchat.fsm.v1.Role
-	43, // 21: raftchat.fsm.v1.SendMessage.attachments:type_name -> raftchat.fsm.v1.Attachment
-	99, // 22: raftchat.fsm.v1.InterruptMessages.messages:type_name -> raftchat.fsm.v1.InterruptMessages.Message
-	43, // 23: raftchat.fsm.v1.UpdateMessage.attachments:type_name -> raftchat.fsm.v1.Attachment
-	5,  // 24: raftchat.fsm.v1.AdminUpdateAccount.kind:type_name -> raftchat.fsm.v1.AccountKind
-	4,  // 25: raftchat.fsm.v1.AdminSetRole.role:type_name -> raftchat.fsm.v1.Role
-	91, // 26: raftchat.fsm.v1.AdminUpdateSettings.settings:type_name -> raftchat.fsm.v1.Settings
-	38, // 27: raftchat.fsm.v1.EnsureRoom.rules:type_name -> raftchat.fsm.v1.Rules
-	39, // 28: raftchat.fsm.v1.PostMessage.message:type_name -> raftchat.fsm.v1.SendMessage
-	49, // 29: raftchat.fsm.v1.UpdatePost.update:type_name -> raftchat.fsm.v1.UpdateMessage
-	40, // 30: raftchat.fsm.v1.AppendPost.append:type_name -> raftchat.fsm.v1.AppendMessage
-	85, // 31: raftchat.fsm.v1.Settings.backup_window:type_name -> raftchat.fsm.v1.BackupWindow
-	6,  // 32: raftchat.fsm.v1.Result.reason:type_name -> raftchat.fsm.v1.Reason
-	1,  // 33: raftchat.fsm.v1.Result.import_outcomes:type_name -> raftchat.fsm.v1.ImportOutcome
-	38, // 34: raftchat.fsm.v1.ImportMessages.Details.rules:type_name -> raftchat.fsm.v1.Rules
-	4,  // 35: raftchat.fsm.v1.ImportMessages.Membership.role:type_name -> raftchat.fsm.v1.Role
-	4,  // 36: raftchat.fsm.v1.ImportMessages.Membership.restricted_by:type_name -> raftchat.fsm.v1.Role
-	29, // 37: raftchat.fsm.v1.ImportMessages.Membership.settings:type_name -> raftchat.fsm.v1.NotificationSettings
-	5,  // 38: raftchat.fsm.v1.ImportMessages.Account.kind:type_name -> raftchat.fsm.v1.AccountKind
-	98, // 39: raftchat.fsm.v1.ImportMessages.Message.reactions:type_name -> raftchat.fsm.v1.ImportMessages.Reaction
-	43, // 40: raftchat.fsm.v1.ImportMessages.Message.attachments:type_name -> raftchat.fsm.v1.Attachment
-	41, // [41:41] is the sub-list for method output_type
-	41, // [41:41] is the sub-list for method input_type
-	41, // [41:41] is the sub-list for extension type_name
-	41, // [41:41] is the sub-list for extension extendee
-	0,  // [0:41] is the sub-list for field type_name
+	8,   // 0: raftchat.fsm.v1.Entry.commands:type_name -> raftchat.fsm.v1.Command
+	0,   // 1: raftchat.fsm.v1.Command.kind:type_name -> raftchat.fsm.v1.Kind
+	98,  // 2: raftchat.fsm.v1.ImportMessages.messages:type_name -> raftchat.fsm.v1.ImportMessages.Message
+	97,  // 3: raftchat.fsm.v1.ImportMessages.users:type_name -> raftchat.fsm.v1.ImportMessages.User
+	94,  // 4: raftchat.fsm.v1.ImportMessages.details:type_name -> raftchat.fsm.v1.ImportMessages.Details
+	95,  // 5: raftchat.fsm.v1.ImportMessages.memberships:type_name -> raftchat.fsm.v1.ImportMessages.Membership
+	96,  // 6: raftchat.fsm.v1.ImportMessages.accounts:type_name -> raftchat.fsm.v1.ImportMessages.Account
+	5,   // 7: raftchat.fsm.v1.SetHostProfile.kind:type_name -> raftchat.fsm.v1.AccountKind
+	3,   // 8: raftchat.fsm.v1.CreateRoom.kind:type_name -> raftchat.fsm.v1.RoomKind
+	38,  // 9: raftchat.fsm.v1.CreateRoom.rules:type_name -> raftchat.fsm.v1.Rules
+	38,  // 10: raftchat.fsm.v1.UpdateRoom.rules:type_name -> raftchat.fsm.v1.Rules
+	4,   // 11: raftchat.fsm.v1.SetRole.role:type_name -> raftchat.fsm.v1.Role
+	29,  // 12: raftchat.fsm.v1.UpdateNotificationSettings.settings:type_name -> raftchat.fsm.v1.NotificationSettings
+	2,   // 13: raftchat.fsm.v1.NotificationSettings.level:type_name -> raftchat.fsm.v1.NotificationLevel
+	4,   // 14: raftchat.fsm.v1.Rules.send:type_name -> raftchat.fsm.v1.Role
+	4,   // 15: raftchat.fsm.v1.Rules.invite:type_name -> raftchat.fsm.v1.Role
+	4,   // 16: raftchat.fsm.v1.Rules.update:type_name -> raftchat.fsm.v1.Role
+	4,   // 17: raftchat.fsm.v1.Rules.react:type_name -> raftchat.fsm.v1.Role
+	4,   // 18: raftchat.fsm.v1.Rules.mention_everyone:type_name -> raftchat.fsm.v1.Role
+	4,   // 19: raftchat.fsm.v1.Rules.pin:type_name -> raftchat.fsm.v1.Role
+	4,   // 20: raftchat.fsm.v1.Rules.thread_reply:type_name -> raftchat.fsm.v1.Role
+	43,  // 21: raftchat.fsm.v1.SendMessage.attachments:type_name -> raftchat.fsm.v1.Attachment
+	101, // 22: raftchat.fsm.v1.InterruptMessages.messages:type_name -> raftchat.fsm.v1.InterruptMessages.Message
+	43,  // 23: raftchat.fsm.v1.UpdateMessage.attachments:type_name -> raftchat.fsm.v1.Attachment
+	5,   // 24: raftchat.fsm.v1.AdminUpdateAccount.kind:type_name -> raftchat.fsm.v1.AccountKind
+	4,   // 25: raftchat.fsm.v1.AdminSetRole.role:type_name -> raftchat.fsm.v1.Role
+	92,  // 26: raftchat.fsm.v1.AdminUpdateSettings.settings:type_name -> raftchat.fsm.v1.Settings
+	38,  // 27: raftchat.fsm.v1.EnsureRoom.rules:type_name -> raftchat.fsm.v1.Rules
+	39,  // 28: raftchat.fsm.v1.PostMessage.message:type_name -> raftchat.fsm.v1.SendMessage
+	49,  // 29: raftchat.fsm.v1.UpdatePost.update:type_name -> raftchat.fsm.v1.UpdateMessage
+	40,  // 30: raftchat.fsm.v1.AppendPost.append:type_name -> raftchat.fsm.v1.AppendMessage
+	86,  // 31: raftchat.fsm.v1.Settings.backup_window:type_name -> raftchat.fsm.v1.BackupWindow
+	6,   // 32: raftchat.fsm.v1.Result.reason:type_name -> raftchat.fsm.v1.Reason
+	1,   // 33: raftchat.fsm.v1.Result.import_outcomes:type_name -> raftchat.fsm.v1.ImportOutcome
+	38,  // 34: raftchat.fsm.v1.ImportMessages.Details.rules:type_name -> raftchat.fsm.v1.Rules
+	4,   // 35: raftchat.fsm.v1.ImportMessages.Membership.role:type_name -> raftchat.fsm.v1.Role
+	4,   // 36: raftchat.fsm.v1.ImportMessages.Membership.restricted_by:type_name -> raftchat.fsm.v1.Role
+	29,  // 37: raftchat.fsm.v1.ImportMessages.Membership.settings:type_name -> raftchat.fsm.v1.NotificationSettings
+	5,   // 38: raftchat.fsm.v1.ImportMessages.Account.kind:type_name -> raftchat.fsm.v1.AccountKind
+	100, // 39: raftchat.fsm.v1.ImportMessages.Message.reactions:type_name -> raftchat.fsm.v1.ImportMessages.Reaction
+	43,  // 40: raftchat.fsm.v1.ImportMessages.Message.attachments:type_name -> raftchat.fsm.v1.Attachment
+	99,  // 41: raftchat.fsm.v1.ImportMessages.Message.versions:type_name -> raftchat.fsm.v1.ImportMessages.Version
+	43,  // 42: raftchat.fsm.v1.ImportMessages.Version.attachments:type_name -> raftchat.fsm.v1.Attachment
+	43,  // [43:43] is the sub-list for method output_type
+	43,  // [43:43] is the sub-list for method input_type
+	43,  // [43:43] is the sub-list for extension type_name
+	43,  // [43:43] is the sub-list for extension extendee
+	0,   // [0:43] is the sub-list for field type_name
 }
 
 func init() { file_raftchat_fsm_v1_entry_proto_init() }
@@ -8578,17 +8848,19 @@ func file_raftchat_fsm_v1_entry_proto_init() {
 	}
 	file_raftchat_fsm_v1_entry_proto_msgTypes[42].OneofWrappers = []any{}
 	file_raftchat_fsm_v1_entry_proto_msgTypes[68].OneofWrappers = []any{}
-	file_raftchat_fsm_v1_entry_proto_msgTypes[76].OneofWrappers = []any{}
-	file_raftchat_fsm_v1_entry_proto_msgTypes[79].OneofWrappers = []any{}
-	file_raftchat_fsm_v1_entry_proto_msgTypes[84].OneofWrappers = []any{}
-	file_raftchat_fsm_v1_entry_proto_msgTypes[90].OneofWrappers = []any{}
+	file_raftchat_fsm_v1_entry_proto_msgTypes[74].OneofWrappers = []any{}
+	file_raftchat_fsm_v1_entry_proto_msgTypes[77].OneofWrappers = []any{}
+	file_raftchat_fsm_v1_entry_proto_msgTypes[80].OneofWrappers = []any{}
+	file_raftchat_fsm_v1_entry_proto_msgTypes[85].OneofWrappers = []any{}
+	file_raftchat_fsm_v1_entry_proto_msgTypes[91].OneofWrappers = []any{}
+	file_raftchat_fsm_v1_entry_proto_msgTypes[92].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_raftchat_fsm_v1_entry_proto_rawDesc), len(file_raftchat_fsm_v1_entry_proto_rawDesc)),
 			NumEnums:      7,
-			NumMessages:   93,
+			NumMessages:   95,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -1166,8 +1166,14 @@ type Room struct {
 	// Whether the application has archived the room, and no message has followed.
 	// A member whom somebody else adds then has it in the archive, too.
 	ArchivedForAll bool `protobuf:"varint,24,opt,name=archived_for_all,json=archivedForAll,proto3" json:"archived_for_all,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// Whether each edit and each deletion in the room or its threads writes a
+	// Version record.
+	KeepsVersions bool `protobuf:"varint,25,opt,name=keeps_versions,json=keepsVersions,proto3" json:"keeps_versions,omitempty"`
+	// Whether nothing may remove the room's messages and versions. It implies
+	// keeps_versions.
+	LegalHold     bool `protobuf:"varint,26,opt,name=legal_hold,json=legalHold,proto3" json:"legal_hold,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Room) Reset() {
@@ -1368,6 +1374,20 @@ func (x *Room) GetArchivedForAll() bool {
 	return false
 }
 
+func (x *Room) GetKeepsVersions() bool {
+	if x != nil {
+		return x.KeepsVersions
+	}
+	return false
+}
+
+func (x *Room) GetLegalHold() bool {
+	if x != nil {
+		return x.LegalHold
+	}
+	return false
+}
+
 // ActiveRooms lists the rooms of an account that are not archived. Each room is
 // in one list, and a new room is added at the end.
 type ActiveRooms struct {
@@ -1486,8 +1506,10 @@ type RoomDetails struct {
 	RemovalTimeMs int64 `protobuf:"varint,17,opt,name=removal_time_ms,json=removalTimeMs,proto3" json:"removal_time_ms,omitempty"`
 	// Time in the operation ID of the newest EnsureRoom with archived.
 	ArchiveTimeMs int64 `protobuf:"varint,18,opt,name=archive_time_ms,json=archiveTimeMs,proto3" json:"archive_time_ms,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	// Time in the operation ID of the newest AdminSetRecordKeeping.
+	RecordKeepingTimeMs int64 `protobuf:"varint,19,opt,name=record_keeping_time_ms,json=recordKeepingTimeMs,proto3" json:"record_keeping_time_ms,omitempty"`
+	unknownFields       protoimpl.UnknownFields
+	sizeCache           protoimpl.SizeCache
 }
 
 func (x *RoomDetails) Reset() {
@@ -1642,6 +1664,13 @@ func (x *RoomDetails) GetRemovalTimeMs() int64 {
 func (x *RoomDetails) GetArchiveTimeMs() int64 {
 	if x != nil {
 		return x.ArchiveTimeMs
+	}
+	return 0
+}
+
+func (x *RoomDetails) GetRecordKeepingTimeMs() int64 {
+	if x != nil {
+		return x.RecordKeepingTimeMs
 	}
 	return 0
 }
@@ -2083,7 +2112,11 @@ type Message struct {
 	// or the sender. If it is 0, the sender pays, perhaps without a quota.
 	Payer uint64 `protobuf:"varint,32,opt,name=payer,proto3" json:"payer,omitempty"`
 	// Number of bots' replies to this message for which its sender has paid.
-	PaidAnswers   uint32 `protobuf:"varint,33,opt,name=paid_answers,json=paidAnswers,proto3" json:"paid_answers,omitempty"`
+	PaidAnswers uint32 `protobuf:"varint,33,opt,name=paid_answers,json=paidAnswers,proto3" json:"paid_answers,omitempty"`
+	// Number of the message's Version records, and the sum of their charges. Both
+	// remain when the message is deleted.
+	Versions      uint32 `protobuf:"varint,34,opt,name=versions,proto3" json:"versions,omitempty"`
+	VersionBytes  int64  `protobuf:"varint,35,opt,name=version_bytes,json=versionBytes,proto3" json:"version_bytes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2349,6 +2382,102 @@ func (x *Message) GetPaidAnswers() uint32 {
 	return 0
 }
 
+func (x *Message) GetVersions() uint32 {
+	if x != nil {
+		return x.Versions
+	}
+	return 0
+}
+
+func (x *Message) GetVersionBytes() int64 {
+	if x != nil {
+		return x.VersionBytes
+	}
+	return 0
+}
+
+// Version is the content that an edit or a deletion has replaced. Its key
+// contains the room, the number of the message, and its own number from 1 on.
+type Version struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Only the content, and as time_ms the time at which it was written.
+	Content       *Message `protobuf:"bytes,1,opt,name=content,proto3" json:"content,omitempty"`
+	ReplaceTimeMs int64    `protobuf:"varint,2,opt,name=replace_time_ms,json=replaceTimeMs,proto3" json:"replace_time_ms,omitempty"`
+	// Account that has edited or deleted the message, or 0 for the application.
+	Editor uint64 `protobuf:"varint,3,opt,name=editor,proto3" json:"editor,omitempty"`
+	// Whether the application has made the change, perhaps as that account.
+	ByApplication bool `protobuf:"varint,4,opt,name=by_application,json=byApplication,proto3" json:"by_application,omitempty"`
+	// Whether the change was a deletion.
+	Deleted       bool `protobuf:"varint,5,opt,name=deleted,proto3" json:"deleted,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Version) Reset() {
+	*x = Version{}
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[12]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Version) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Version) ProtoMessage() {}
+
+func (x *Version) ProtoReflect() protoreflect.Message {
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[12]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Version.ProtoReflect.Descriptor instead.
+func (*Version) Descriptor() ([]byte, []int) {
+	return file_raftchat_fsm_v1_record_proto_rawDescGZIP(), []int{12}
+}
+
+func (x *Version) GetContent() *Message {
+	if x != nil {
+		return x.Content
+	}
+	return nil
+}
+
+func (x *Version) GetReplaceTimeMs() int64 {
+	if x != nil {
+		return x.ReplaceTimeMs
+	}
+	return 0
+}
+
+func (x *Version) GetEditor() uint64 {
+	if x != nil {
+		return x.Editor
+	}
+	return 0
+}
+
+func (x *Version) GetByApplication() bool {
+	if x != nil {
+		return x.ByApplication
+	}
+	return false
+}
+
+func (x *Version) GetDeleted() bool {
+	if x != nil {
+		return x.Deleted
+	}
+	return false
+}
+
 // File describes an object in the bucket. Its key is the ID of the file.
 type File struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
@@ -2375,15 +2504,18 @@ type File struct {
 	// Account that pays for the file in place of the uploader, or 0.
 	Requester uint64 `protobuf:"varint,12,opt,name=requester,proto3" json:"requester,omitempty"`
 	// As in ConfirmFile.
-	Width         uint32 `protobuf:"varint,13,opt,name=width,proto3" json:"width,omitempty"`
-	Height        uint32 `protobuf:"varint,14,opt,name=height,proto3" json:"height,omitempty"`
+	Width  uint32 `protobuf:"varint,13,opt,name=width,proto3" json:"width,omitempty"`
+	Height uint32 `protobuf:"varint,14,opt,name=height,proto3" json:"height,omitempty"`
+	// Whether a version of the message has the file. The file then keeps its status
+	// until the versions are removed.
+	InVersion     bool `protobuf:"varint,15,opt,name=in_version,json=inVersion,proto3" json:"in_version,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *File) Reset() {
 	*x = File{}
-	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[12]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2395,7 +2527,7 @@ func (x *File) String() string {
 func (*File) ProtoMessage() {}
 
 func (x *File) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[12]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2408,7 +2540,7 @@ func (x *File) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use File.ProtoReflect.Descriptor instead.
 func (*File) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_record_proto_rawDescGZIP(), []int{12}
+	return file_raftchat_fsm_v1_record_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *File) GetStatus() FileStatus {
@@ -2509,6 +2641,13 @@ func (x *File) GetHeight() uint32 {
 	return 0
 }
 
+func (x *File) GetInVersion() bool {
+	if x != nil {
+		return x.InVersion
+	}
+	return false
+}
+
 // FileUsage counts the files of an account, of a pool, or of the cluster.
 type FileUsage struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -2532,7 +2671,7 @@ type FileUsage struct {
 
 func (x *FileUsage) Reset() {
 	*x = FileUsage{}
-	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[13]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2544,7 +2683,7 @@ func (x *FileUsage) String() string {
 func (*FileUsage) ProtoMessage() {}
 
 func (x *FileUsage) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[13]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2557,7 +2696,7 @@ func (x *FileUsage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileUsage.ProtoReflect.Descriptor instead.
 func (*FileUsage) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_record_proto_rawDescGZIP(), []int{13}
+	return file_raftchat_fsm_v1_record_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *FileUsage) GetFiles() int64 {
@@ -2622,7 +2761,7 @@ type Imported struct {
 
 func (x *Imported) Reset() {
 	*x = Imported{}
-	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[14]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2634,7 +2773,7 @@ func (x *Imported) String() string {
 func (*Imported) ProtoMessage() {}
 
 func (x *Imported) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[14]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2647,7 +2786,7 @@ func (x *Imported) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Imported.ProtoReflect.Descriptor instead.
 func (*Imported) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_record_proto_rawDescGZIP(), []int{14}
+	return file_raftchat_fsm_v1_record_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Imported) GetThread() uint64 {
@@ -2678,7 +2817,7 @@ type FirstMention struct {
 
 func (x *FirstMention) Reset() {
 	*x = FirstMention{}
-	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[15]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2690,7 +2829,7 @@ func (x *FirstMention) String() string {
 func (*FirstMention) ProtoMessage() {}
 
 func (x *FirstMention) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[15]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2703,7 +2842,7 @@ func (x *FirstMention) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FirstMention.ProtoReflect.Descriptor instead.
 func (*FirstMention) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_record_proto_rawDescGZIP(), []int{15}
+	return file_raftchat_fsm_v1_record_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *FirstMention) GetAccount() uint64 {
@@ -2733,7 +2872,7 @@ type Reaction struct {
 
 func (x *Reaction) Reset() {
 	*x = Reaction{}
-	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[16]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2745,7 +2884,7 @@ func (x *Reaction) String() string {
 func (*Reaction) ProtoMessage() {}
 
 func (x *Reaction) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[16]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2758,7 +2897,7 @@ func (x *Reaction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reaction.ProtoReflect.Descriptor instead.
 func (*Reaction) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_record_proto_rawDescGZIP(), []int{16}
+	return file_raftchat_fsm_v1_record_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Reaction) GetKey() string {
@@ -2796,7 +2935,7 @@ type Reactions struct {
 
 func (x *Reactions) Reset() {
 	*x = Reactions{}
-	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[17]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2808,7 +2947,7 @@ func (x *Reactions) String() string {
 func (*Reactions) ProtoMessage() {}
 
 func (x *Reactions) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[17]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2821,7 +2960,7 @@ func (x *Reactions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reactions.ProtoReflect.Descriptor instead.
 func (*Reactions) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_record_proto_rawDescGZIP(), []int{17}
+	return file_raftchat_fsm_v1_record_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Reactions) GetKeys() []string {
@@ -2856,7 +2995,7 @@ type RoomEvent struct {
 
 func (x *RoomEvent) Reset() {
 	*x = RoomEvent{}
-	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[18]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2868,7 +3007,7 @@ func (x *RoomEvent) String() string {
 func (*RoomEvent) ProtoMessage() {}
 
 func (x *RoomEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[18]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2881,7 +3020,7 @@ func (x *RoomEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoomEvent.ProtoReflect.Descriptor instead.
 func (*RoomEvent) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_record_proto_rawDescGZIP(), []int{18}
+	return file_raftchat_fsm_v1_record_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *RoomEvent) GetChange() isRoomEvent_Change {
@@ -2988,7 +3127,7 @@ type AccountEvent struct {
 
 func (x *AccountEvent) Reset() {
 	*x = AccountEvent{}
-	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[19]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3000,7 +3139,7 @@ func (x *AccountEvent) String() string {
 func (*AccountEvent) ProtoMessage() {}
 
 func (x *AccountEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[19]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3013,7 +3152,7 @@ func (x *AccountEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccountEvent.ProtoReflect.Descriptor instead.
 func (*AccountEvent) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_record_proto_rawDescGZIP(), []int{19}
+	return file_raftchat_fsm_v1_record_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *AccountEvent) GetChange() isAccountEvent_Change {
@@ -3152,7 +3291,7 @@ type Hidden struct {
 
 func (x *Hidden) Reset() {
 	*x = Hidden{}
-	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[20]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3164,7 +3303,7 @@ func (x *Hidden) String() string {
 func (*Hidden) ProtoMessage() {}
 
 func (x *Hidden) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[20]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3177,7 +3316,7 @@ func (x *Hidden) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Hidden.ProtoReflect.Descriptor instead.
 func (*Hidden) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_record_proto_rawDescGZIP(), []int{20}
+	return file_raftchat_fsm_v1_record_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Hidden) GetRoom() uint64 {
@@ -3225,7 +3364,7 @@ type Report struct {
 
 func (x *Report) Reset() {
 	*x = Report{}
-	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[21]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3237,7 +3376,7 @@ func (x *Report) String() string {
 func (*Report) ProtoMessage() {}
 
 func (x *Report) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[21]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3250,7 +3389,7 @@ func (x *Report) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Report.ProtoReflect.Descriptor instead.
 func (*Report) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_record_proto_rawDescGZIP(), []int{21}
+	return file_raftchat_fsm_v1_record_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Report) GetTimeMs() int64 {
@@ -3344,7 +3483,7 @@ type Sinks struct {
 
 func (x *Sinks) Reset() {
 	*x = Sinks{}
-	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[22]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3356,7 +3495,7 @@ func (x *Sinks) String() string {
 func (*Sinks) ProtoMessage() {}
 
 func (x *Sinks) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[22]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3369,7 +3508,7 @@ func (x *Sinks) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Sinks.ProtoReflect.Descriptor instead.
 func (*Sinks) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_record_proto_rawDescGZIP(), []int{22}
+	return file_raftchat_fsm_v1_record_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Sinks) GetSinks() []*Sink {
@@ -3411,7 +3550,7 @@ type Sink struct {
 
 func (x *Sink) Reset() {
 	*x = Sink{}
-	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[23]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3423,7 +3562,7 @@ func (x *Sink) String() string {
 func (*Sink) ProtoMessage() {}
 
 func (x *Sink) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[23]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3436,7 +3575,7 @@ func (x *Sink) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Sink.ProtoReflect.Descriptor instead.
 func (*Sink) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_record_proto_rawDescGZIP(), []int{23}
+	return file_raftchat_fsm_v1_record_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Sink) GetName() string {
@@ -3493,7 +3632,7 @@ type SinkEvents struct {
 
 func (x *SinkEvents) Reset() {
 	*x = SinkEvents{}
-	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[24]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3505,7 +3644,7 @@ func (x *SinkEvents) String() string {
 func (*SinkEvents) ProtoMessage() {}
 
 func (x *SinkEvents) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[24]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3518,7 +3657,7 @@ func (x *SinkEvents) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SinkEvents.ProtoReflect.Descriptor instead.
 func (*SinkEvents) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_record_proto_rawDescGZIP(), []int{24}
+	return file_raftchat_fsm_v1_record_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *SinkEvents) GetTimeMs() int64 {
@@ -3557,7 +3696,7 @@ type SinkEvent struct {
 
 func (x *SinkEvent) Reset() {
 	*x = SinkEvent{}
-	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[25]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3569,7 +3708,7 @@ func (x *SinkEvent) String() string {
 func (*SinkEvent) ProtoMessage() {}
 
 func (x *SinkEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[25]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3582,7 +3721,7 @@ func (x *SinkEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SinkEvent.ProtoReflect.Descriptor instead.
 func (*SinkEvent) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_record_proto_rawDescGZIP(), []int{25}
+	return file_raftchat_fsm_v1_record_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *SinkEvent) GetNumber() uint32 {
@@ -3659,7 +3798,7 @@ type Effect struct {
 
 func (x *Effect) Reset() {
 	*x = Effect{}
-	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[26]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3671,7 +3810,7 @@ func (x *Effect) String() string {
 func (*Effect) ProtoMessage() {}
 
 func (x *Effect) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[26]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3684,7 +3823,7 @@ func (x *Effect) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Effect.ProtoReflect.Descriptor instead.
 func (*Effect) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_record_proto_rawDescGZIP(), []int{26}
+	return file_raftchat_fsm_v1_record_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Effect) GetFirstSeq() uint64 {
@@ -3744,7 +3883,7 @@ type Operation struct {
 
 func (x *Operation) Reset() {
 	*x = Operation{}
-	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[27]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3756,7 +3895,7 @@ func (x *Operation) String() string {
 func (*Operation) ProtoMessage() {}
 
 func (x *Operation) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[27]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3769,7 +3908,7 @@ func (x *Operation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Operation.ProtoReflect.Descriptor instead.
 func (*Operation) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_record_proto_rawDescGZIP(), []int{27}
+	return file_raftchat_fsm_v1_record_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Operation) GetRequestHash() []byte {
@@ -3798,7 +3937,7 @@ type RemovedServers struct {
 
 func (x *RemovedServers) Reset() {
 	*x = RemovedServers{}
-	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[28]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3810,7 +3949,7 @@ func (x *RemovedServers) String() string {
 func (*RemovedServers) ProtoMessage() {}
 
 func (x *RemovedServers) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[28]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3823,7 +3962,7 @@ func (x *RemovedServers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemovedServers.ProtoReflect.Descriptor instead.
 func (*RemovedServers) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_record_proto_rawDescGZIP(), []int{28}
+	return file_raftchat_fsm_v1_record_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *RemovedServers) GetServers() []*RemovedServer {
@@ -3847,7 +3986,7 @@ type RemovedServer struct {
 
 func (x *RemovedServer) Reset() {
 	*x = RemovedServer{}
-	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[29]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3859,7 +3998,7 @@ func (x *RemovedServer) String() string {
 func (*RemovedServer) ProtoMessage() {}
 
 func (x *RemovedServer) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[29]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3872,7 +4011,7 @@ func (x *RemovedServer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemovedServer.ProtoReflect.Descriptor instead.
 func (*RemovedServer) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_record_proto_rawDescGZIP(), []int{29}
+	return file_raftchat_fsm_v1_record_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *RemovedServer) GetServerId() string {
@@ -3909,7 +4048,7 @@ type BucketGeneration struct {
 
 func (x *BucketGeneration) Reset() {
 	*x = BucketGeneration{}
-	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[30]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3921,7 +4060,7 @@ func (x *BucketGeneration) String() string {
 func (*BucketGeneration) ProtoMessage() {}
 
 func (x *BucketGeneration) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[30]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3934,7 +4073,7 @@ func (x *BucketGeneration) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BucketGeneration.ProtoReflect.Descriptor instead.
 func (*BucketGeneration) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_record_proto_rawDescGZIP(), []int{30}
+	return file_raftchat_fsm_v1_record_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *BucketGeneration) GetId() string {
@@ -3964,7 +4103,7 @@ type BackupKey struct {
 
 func (x *BackupKey) Reset() {
 	*x = BackupKey{}
-	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[31]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3976,7 +4115,7 @@ func (x *BackupKey) String() string {
 func (*BackupKey) ProtoMessage() {}
 
 func (x *BackupKey) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[31]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3989,7 +4128,7 @@ func (x *BackupKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupKey.ProtoReflect.Descriptor instead.
 func (*BackupKey) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_record_proto_rawDescGZIP(), []int{31}
+	return file_raftchat_fsm_v1_record_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *BackupKey) GetFingerprint() string {
@@ -4033,7 +4172,7 @@ type Snapshot struct {
 
 func (x *Snapshot) Reset() {
 	*x = Snapshot{}
-	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[32]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4045,7 +4184,7 @@ func (x *Snapshot) String() string {
 func (*Snapshot) ProtoMessage() {}
 
 func (x *Snapshot) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[32]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4058,7 +4197,7 @@ func (x *Snapshot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Snapshot.ProtoReflect.Descriptor instead.
 func (*Snapshot) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_record_proto_rawDescGZIP(), []int{32}
+	return file_raftchat_fsm_v1_record_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Snapshot) GetFormat() uint32 {
@@ -4135,7 +4274,7 @@ type Report_Copy struct {
 
 func (x *Report_Copy) Reset() {
 	*x = Report_Copy{}
-	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[33]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4147,7 +4286,7 @@ func (x *Report_Copy) String() string {
 func (*Report_Copy) ProtoMessage() {}
 
 func (x *Report_Copy) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[33]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4160,7 +4299,7 @@ func (x *Report_Copy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Report_Copy.ProtoReflect.Descriptor instead.
 func (*Report_Copy) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_record_proto_rawDescGZIP(), []int{21, 0}
+	return file_raftchat_fsm_v1_record_proto_rawDescGZIP(), []int{22, 0}
 }
 
 func (x *Report_Copy) GetSeq() uint64 {
@@ -4188,7 +4327,7 @@ type Snapshot_File struct {
 
 func (x *Snapshot_File) Reset() {
 	*x = Snapshot_File{}
-	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[34]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4200,7 +4339,7 @@ func (x *Snapshot_File) String() string {
 func (*Snapshot_File) ProtoMessage() {}
 
 func (x *Snapshot_File) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[34]
+	mi := &file_raftchat_fsm_v1_record_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4213,7 +4352,7 @@ func (x *Snapshot_File) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Snapshot_File.ProtoReflect.Descriptor instead.
 func (*Snapshot_File) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_record_proto_rawDescGZIP(), []int{32, 0}
+	return file_raftchat_fsm_v1_record_proto_rawDescGZIP(), []int{33, 0}
 }
 
 func (x *Snapshot_File) GetName() string {
@@ -4324,7 +4463,7 @@ const file_raftchat_fsm_v1_record_proto_rawDesc = "" +
 	"\x05label\x18\x04 \x01(\tR\x05label\x12\x1d\n" +
 	"\n" +
 	"push_token\x18\x05 \x01(\tR\tpushToken\x12\x16\n" +
-	"\x06device\x18\x06 \x01(\bR\x06device\"\xfa\x05\n" +
+	"\x06device\x18\x06 \x01(\bR\x06device\"\xc0\x06\n" +
 	"\x04Room\x12-\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x19.raftchat.fsm.v1.RoomKindR\x04kind\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x18\n" +
@@ -4352,14 +4491,17 @@ const file_raftchat_fsm_v1_record_proto_rawDesc = "" +
 	"\x10imported_time_ms\x18\x15 \x01(\x03R\x0eimportedTimeMs\x12\x1b\n" +
 	"\twas_large\x18\x16 \x01(\bR\bwasLarge\x12!\n" +
 	"\fhad_audience\x18\x17 \x01(\bR\vhadAudience\x12(\n" +
-	"\x10archived_for_all\x18\x18 \x01(\bR\x0earchivedForAll\"\xa7\x01\n" +
+	"\x10archived_for_all\x18\x18 \x01(\bR\x0earchivedForAll\x12%\n" +
+	"\x0ekeeps_versions\x18\x19 \x01(\bR\rkeepsVersions\x12\x1d\n" +
+	"\n" +
+	"legal_hold\x18\x1a \x01(\bR\tlegalHold\"\xa7\x01\n" +
 	"\vActiveRooms\x12\x14\n" +
 	"\x05usual\x18\x01 \x03(\x04R\x05usual\x12!\n" +
 	"\fby_strangers\x18\x02 \x03(\x04R\vbyStrangers\x12\x14\n" +
 	"\x05large\x18\x03 \x03(\x04R\x05large\x12\x1d\n" +
 	"\n" +
 	"usual_kept\x18\x04 \x01(\rR\tusualKept\x12*\n" +
-	"\x11by_strangers_kept\x18\x05 \x01(\rR\x0fbyStrangersKept\"\x8c\x05\n" +
+	"\x11by_strangers_kept\x18\x05 \x01(\rR\x0fbyStrangersKept\"\xc1\x05\n" +
 	"\vRoomDetails\x12!\n" +
 	"\fdisplay_name\x18\x01 \x01(\tR\vdisplayName\x12\x14\n" +
 	"\x05topic\x18\x02 \x01(\tR\x05topic\x12\x1d\n" +
@@ -4380,7 +4522,8 @@ const file_raftchat_fsm_v1_record_proto_rawDesc = "" +
 	"\x0eensure_time_ms\x18\x0f \x01(\x03R\fensureTimeMs\x121\n" +
 	"\x15remove_others_time_ms\x18\x10 \x01(\x03R\x12removeOthersTimeMs\x12&\n" +
 	"\x0fremoval_time_ms\x18\x11 \x01(\x03R\rremovalTimeMs\x12&\n" +
-	"\x0farchive_time_ms\x18\x12 \x01(\x03R\rarchiveTimeMs\"\xa1\n" +
+	"\x0farchive_time_ms\x18\x12 \x01(\x03R\rarchiveTimeMs\x123\n" +
+	"\x16record_keeping_time_ms\x18\x13 \x01(\x03R\x13recordKeepingTimeMs\"\xa1\n" +
 	"\n" +
 	"\x06Member\x12\x12\n" +
 	"\x04left\x18\x01 \x01(\bR\x04left\x12\x14\n" +
@@ -4427,7 +4570,7 @@ const file_raftchat_fsm_v1_record_proto_rawDesc = "" +
 	"\fexact_marker\x18! \x01(\bR\vexactMarker\x12\x19\n" +
 	"\bsent_seq\x18\" \x01(\x04R\asentSeq\x121\n" +
 	"\x14invitation_suspended\x18# \x01(\bR\x13invitationSuspended\x12&\n" +
-	"\x0fremoval_time_ms\x18$ \x01(\x03R\rremovalTimeMs\"\x8d\t\n" +
+	"\x0fremoval_time_ms\x18$ \x01(\x03R\rremovalTimeMs\"\xce\t\n" +
 	"\aMessage\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x16\n" +
 	"\x06number\x18\x02 \x01(\rR\x06number\x12\x17\n" +
@@ -4463,7 +4606,15 @@ const file_raftchat_fsm_v1_record_proto_rawDesc = "" +
 	"\trequester\x18\x1e \x01(\x04R\trequester\x12'\n" +
 	"\x0fshows_requester\x18\x1f \x01(\bR\x0eshowsRequester\x12\x14\n" +
 	"\x05payer\x18  \x01(\x04R\x05payer\x12!\n" +
-	"\fpaid_answers\x18! \x01(\rR\vpaidAnswers\"\xfd\x02\n" +
+	"\fpaid_answers\x18! \x01(\rR\vpaidAnswers\x12\x1a\n" +
+	"\bversions\x18\" \x01(\rR\bversions\x12#\n" +
+	"\rversion_bytes\x18# \x01(\x03R\fversionBytes\"\xbe\x01\n" +
+	"\aVersion\x122\n" +
+	"\acontent\x18\x01 \x01(\v2\x18.raftchat.fsm.v1.MessageR\acontent\x12&\n" +
+	"\x0freplace_time_ms\x18\x02 \x01(\x03R\rreplaceTimeMs\x12\x16\n" +
+	"\x06editor\x18\x03 \x01(\x04R\x06editor\x12%\n" +
+	"\x0eby_application\x18\x04 \x01(\bR\rbyApplication\x12\x18\n" +
+	"\adeleted\x18\x05 \x01(\bR\adeleted\"\x9c\x03\n" +
 	"\x04File\x123\n" +
 	"\x06status\x18\x01 \x01(\x0e2\x1b.raftchat.fsm.v1.FileStatusR\x06status\x12\x18\n" +
 	"\aaccount\x18\x02 \x01(\x04R\aaccount\x12\x12\n" +
@@ -4481,7 +4632,9 @@ const file_raftchat_fsm_v1_record_proto_rawDesc = "" +
 	"\aurl_key\x18\v \x01(\fR\x06urlKey\x12\x1c\n" +
 	"\trequester\x18\f \x01(\x04R\trequester\x12\x14\n" +
 	"\x05width\x18\r \x01(\rR\x05width\x12\x16\n" +
-	"\x06height\x18\x0e \x01(\rR\x06height\"\xd1\x01\n" +
+	"\x06height\x18\x0e \x01(\rR\x06height\x12\x1d\n" +
+	"\n" +
+	"in_version\x18\x0f \x01(\bR\tinVersion\"\xd1\x01\n" +
 	"\tFileUsage\x12\x14\n" +
 	"\x05files\x18\x01 \x01(\x03R\x05files\x12\x14\n" +
 	"\x05bytes\x18\x02 \x01(\x03R\x05bytes\x12\x16\n" +
@@ -4656,7 +4809,7 @@ func file_raftchat_fsm_v1_record_proto_rawDescGZIP() []byte {
 }
 
 var file_raftchat_fsm_v1_record_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_raftchat_fsm_v1_record_proto_msgTypes = make([]protoimpl.MessageInfo, 35)
+var file_raftchat_fsm_v1_record_proto_msgTypes = make([]protoimpl.MessageInfo, 36)
 var file_raftchat_fsm_v1_record_proto_goTypes = []any{
 	(StreamState)(0),             // 0: raftchat.fsm.v1.StreamState
 	(FileStatus)(0),              // 1: raftchat.fsm.v1.FileStatus
@@ -4673,65 +4826,67 @@ var file_raftchat_fsm_v1_record_proto_goTypes = []any{
 	(*RoomDetails)(nil),          // 12: raftchat.fsm.v1.RoomDetails
 	(*Member)(nil),               // 13: raftchat.fsm.v1.Member
 	(*Message)(nil),              // 14: raftchat.fsm.v1.Message
-	(*File)(nil),                 // 15: raftchat.fsm.v1.File
-	(*FileUsage)(nil),            // 16: raftchat.fsm.v1.FileUsage
-	(*Imported)(nil),             // 17: raftchat.fsm.v1.Imported
-	(*FirstMention)(nil),         // 18: raftchat.fsm.v1.FirstMention
-	(*Reaction)(nil),             // 19: raftchat.fsm.v1.Reaction
-	(*Reactions)(nil),            // 20: raftchat.fsm.v1.Reactions
-	(*RoomEvent)(nil),            // 21: raftchat.fsm.v1.RoomEvent
-	(*AccountEvent)(nil),         // 22: raftchat.fsm.v1.AccountEvent
-	(*Hidden)(nil),               // 23: raftchat.fsm.v1.Hidden
-	(*Report)(nil),               // 24: raftchat.fsm.v1.Report
-	(*Sinks)(nil),                // 25: raftchat.fsm.v1.Sinks
-	(*Sink)(nil),                 // 26: raftchat.fsm.v1.Sink
-	(*SinkEvents)(nil),           // 27: raftchat.fsm.v1.SinkEvents
-	(*SinkEvent)(nil),            // 28: raftchat.fsm.v1.SinkEvent
-	(*Effect)(nil),               // 29: raftchat.fsm.v1.Effect
-	(*Operation)(nil),            // 30: raftchat.fsm.v1.Operation
-	(*RemovedServers)(nil),       // 31: raftchat.fsm.v1.RemovedServers
-	(*RemovedServer)(nil),        // 32: raftchat.fsm.v1.RemovedServer
-	(*BucketGeneration)(nil),     // 33: raftchat.fsm.v1.BucketGeneration
-	(*BackupKey)(nil),            // 34: raftchat.fsm.v1.BackupKey
-	(*Snapshot)(nil),             // 35: raftchat.fsm.v1.Snapshot
-	(*Report_Copy)(nil),          // 36: raftchat.fsm.v1.Report.Copy
-	(*Snapshot_File)(nil),        // 37: raftchat.fsm.v1.Snapshot.File
-	(AccountKind)(0),             // 38: raftchat.fsm.v1.AccountKind
-	(RoomKind)(0),                // 39: raftchat.fsm.v1.RoomKind
-	(*Rules)(nil),                // 40: raftchat.fsm.v1.Rules
-	(Role)(0),                    // 41: raftchat.fsm.v1.Role
-	(*NotificationSettings)(nil), // 42: raftchat.fsm.v1.NotificationSettings
-	(*Attachment)(nil),           // 43: raftchat.fsm.v1.Attachment
-	(*Result)(nil),               // 44: raftchat.fsm.v1.Result
+	(*Version)(nil),              // 15: raftchat.fsm.v1.Version
+	(*File)(nil),                 // 16: raftchat.fsm.v1.File
+	(*FileUsage)(nil),            // 17: raftchat.fsm.v1.FileUsage
+	(*Imported)(nil),             // 18: raftchat.fsm.v1.Imported
+	(*FirstMention)(nil),         // 19: raftchat.fsm.v1.FirstMention
+	(*Reaction)(nil),             // 20: raftchat.fsm.v1.Reaction
+	(*Reactions)(nil),            // 21: raftchat.fsm.v1.Reactions
+	(*RoomEvent)(nil),            // 22: raftchat.fsm.v1.RoomEvent
+	(*AccountEvent)(nil),         // 23: raftchat.fsm.v1.AccountEvent
+	(*Hidden)(nil),               // 24: raftchat.fsm.v1.Hidden
+	(*Report)(nil),               // 25: raftchat.fsm.v1.Report
+	(*Sinks)(nil),                // 26: raftchat.fsm.v1.Sinks
+	(*Sink)(nil),                 // 27: raftchat.fsm.v1.Sink
+	(*SinkEvents)(nil),           // 28: raftchat.fsm.v1.SinkEvents
+	(*SinkEvent)(nil),            // 29: raftchat.fsm.v1.SinkEvent
+	(*Effect)(nil),               // 30: raftchat.fsm.v1.Effect
+	(*Operation)(nil),            // 31: raftchat.fsm.v1.Operation
+	(*RemovedServers)(nil),       // 32: raftchat.fsm.v1.RemovedServers
+	(*RemovedServer)(nil),        // 33: raftchat.fsm.v1.RemovedServer
+	(*BucketGeneration)(nil),     // 34: raftchat.fsm.v1.BucketGeneration
+	(*BackupKey)(nil),            // 35: raftchat.fsm.v1.BackupKey
+	(*Snapshot)(nil),             // 36: raftchat.fsm.v1.Snapshot
+	(*Report_Copy)(nil),          // 37: raftchat.fsm.v1.Report.Copy
+	(*Snapshot_File)(nil),        // 38: raftchat.fsm.v1.Snapshot.File
+	(AccountKind)(0),             // 39: raftchat.fsm.v1.AccountKind
+	(RoomKind)(0),                // 40: raftchat.fsm.v1.RoomKind
+	(*Rules)(nil),                // 41: raftchat.fsm.v1.Rules
+	(Role)(0),                    // 42: raftchat.fsm.v1.Role
+	(*NotificationSettings)(nil), // 43: raftchat.fsm.v1.NotificationSettings
+	(*Attachment)(nil),           // 44: raftchat.fsm.v1.Attachment
+	(*Result)(nil),               // 45: raftchat.fsm.v1.Result
 }
 var file_raftchat_fsm_v1_record_proto_depIdxs = []int32{
 	4,  // 0: raftchat.fsm.v1.Meta.state_hash:type_name -> raftchat.fsm.v1.StateHash
-	38, // 1: raftchat.fsm.v1.Account.kind:type_name -> raftchat.fsm.v1.AccountKind
-	39, // 2: raftchat.fsm.v1.Room.kind:type_name -> raftchat.fsm.v1.RoomKind
-	40, // 3: raftchat.fsm.v1.Room.rules:type_name -> raftchat.fsm.v1.Rules
-	41, // 4: raftchat.fsm.v1.Member.role:type_name -> raftchat.fsm.v1.Role
-	42, // 5: raftchat.fsm.v1.Member.settings:type_name -> raftchat.fsm.v1.NotificationSettings
-	41, // 6: raftchat.fsm.v1.Member.inviter_role:type_name -> raftchat.fsm.v1.Role
-	41, // 7: raftchat.fsm.v1.Member.restricted_by:type_name -> raftchat.fsm.v1.Role
-	43, // 8: raftchat.fsm.v1.Message.attachments:type_name -> raftchat.fsm.v1.Attachment
-	19, // 9: raftchat.fsm.v1.Message.reactions:type_name -> raftchat.fsm.v1.Reaction
-	18, // 10: raftchat.fsm.v1.Message.mention_history:type_name -> raftchat.fsm.v1.FirstMention
+	39, // 1: raftchat.fsm.v1.Account.kind:type_name -> raftchat.fsm.v1.AccountKind
+	40, // 2: raftchat.fsm.v1.Room.kind:type_name -> raftchat.fsm.v1.RoomKind
+	41, // 3: raftchat.fsm.v1.Room.rules:type_name -> raftchat.fsm.v1.Rules
+	42, // 4: raftchat.fsm.v1.Member.role:type_name -> raftchat.fsm.v1.Role
+	43, // 5: raftchat.fsm.v1.Member.settings:type_name -> raftchat.fsm.v1.NotificationSettings
+	42, // 6: raftchat.fsm.v1.Member.inviter_role:type_name -> raftchat.fsm.v1.Role
+	42, // 7: raftchat.fsm.v1.Member.restricted_by:type_name -> raftchat.fsm.v1.Role
+	44, // 8: raftchat.fsm.v1.Message.attachments:type_name -> raftchat.fsm.v1.Attachment
+	20, // 9: raftchat.fsm.v1.Message.reactions:type_name -> raftchat.fsm.v1.Reaction
+	19, // 10: raftchat.fsm.v1.Message.mention_history:type_name -> raftchat.fsm.v1.FirstMention
 	0,  // 11: raftchat.fsm.v1.Message.stream_state:type_name -> raftchat.fsm.v1.StreamState
-	1,  // 12: raftchat.fsm.v1.File.status:type_name -> raftchat.fsm.v1.FileStatus
-	36, // 13: raftchat.fsm.v1.Report.copies:type_name -> raftchat.fsm.v1.Report.Copy
-	26, // 14: raftchat.fsm.v1.Sinks.sinks:type_name -> raftchat.fsm.v1.Sink
-	28, // 15: raftchat.fsm.v1.SinkEvents.events:type_name -> raftchat.fsm.v1.SinkEvent
-	2,  // 16: raftchat.fsm.v1.SinkEvent.kind:type_name -> raftchat.fsm.v1.SinkEventKind
-	29, // 17: raftchat.fsm.v1.SinkEvent.effect:type_name -> raftchat.fsm.v1.Effect
-	44, // 18: raftchat.fsm.v1.Operation.result:type_name -> raftchat.fsm.v1.Result
-	32, // 19: raftchat.fsm.v1.RemovedServers.servers:type_name -> raftchat.fsm.v1.RemovedServer
-	37, // 20: raftchat.fsm.v1.Snapshot.files:type_name -> raftchat.fsm.v1.Snapshot.File
-	14, // 21: raftchat.fsm.v1.Report.Copy.message:type_name -> raftchat.fsm.v1.Message
-	22, // [22:22] is the sub-list for method output_type
-	22, // [22:22] is the sub-list for method input_type
-	22, // [22:22] is the sub-list for extension type_name
-	22, // [22:22] is the sub-list for extension extendee
-	0,  // [0:22] is the sub-list for field type_name
+	14, // 12: raftchat.fsm.v1.Version.content:type_name -> raftchat.fsm.v1.Message
+	1,  // 13: raftchat.fsm.v1.File.status:type_name -> raftchat.fsm.v1.FileStatus
+	37, // 14: raftchat.fsm.v1.Report.copies:type_name -> raftchat.fsm.v1.Report.Copy
+	27, // 15: raftchat.fsm.v1.Sinks.sinks:type_name -> raftchat.fsm.v1.Sink
+	29, // 16: raftchat.fsm.v1.SinkEvents.events:type_name -> raftchat.fsm.v1.SinkEvent
+	2,  // 17: raftchat.fsm.v1.SinkEvent.kind:type_name -> raftchat.fsm.v1.SinkEventKind
+	30, // 18: raftchat.fsm.v1.SinkEvent.effect:type_name -> raftchat.fsm.v1.Effect
+	45, // 19: raftchat.fsm.v1.Operation.result:type_name -> raftchat.fsm.v1.Result
+	33, // 20: raftchat.fsm.v1.RemovedServers.servers:type_name -> raftchat.fsm.v1.RemovedServer
+	38, // 21: raftchat.fsm.v1.Snapshot.files:type_name -> raftchat.fsm.v1.Snapshot.File
+	14, // 22: raftchat.fsm.v1.Report.Copy.message:type_name -> raftchat.fsm.v1.Message
+	23, // [23:23] is the sub-list for method output_type
+	23, // [23:23] is the sub-list for method input_type
+	23, // [23:23] is the sub-list for extension type_name
+	23, // [23:23] is the sub-list for extension extendee
+	0,  // [0:23] is the sub-list for field type_name
 }
 
 func init() { file_raftchat_fsm_v1_record_proto_init() }
@@ -4742,14 +4897,14 @@ func file_raftchat_fsm_v1_record_proto_init() {
 	file_raftchat_fsm_v1_entry_proto_init()
 	file_raftchat_fsm_v1_record_proto_msgTypes[3].OneofWrappers = []any{}
 	file_raftchat_fsm_v1_record_proto_msgTypes[5].OneofWrappers = []any{}
-	file_raftchat_fsm_v1_record_proto_msgTypes[13].OneofWrappers = []any{}
-	file_raftchat_fsm_v1_record_proto_msgTypes[18].OneofWrappers = []any{
+	file_raftchat_fsm_v1_record_proto_msgTypes[14].OneofWrappers = []any{}
+	file_raftchat_fsm_v1_record_proto_msgTypes[19].OneofWrappers = []any{
 		(*RoomEvent_Message)(nil),
 		(*RoomEvent_Member)(nil),
 		(*RoomEvent_Room)(nil),
 		(*RoomEvent_Imported)(nil),
 	}
-	file_raftchat_fsm_v1_record_proto_msgTypes[19].OneofWrappers = []any{
+	file_raftchat_fsm_v1_record_proto_msgTypes[20].OneofWrappers = []any{
 		(*AccountEvent_Settings)(nil),
 		(*AccountEvent_Account)(nil),
 		(*AccountEvent_Blocks)(nil),
@@ -4763,7 +4918,7 @@ func file_raftchat_fsm_v1_record_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_raftchat_fsm_v1_record_proto_rawDesc), len(file_raftchat_fsm_v1_record_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   35,
+			NumMessages:   36,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

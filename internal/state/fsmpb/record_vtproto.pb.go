@@ -293,6 +293,30 @@ func (m *Room) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.LegalHold {
+		i--
+		if m.LegalHold {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x1
+		i--
+		dAtA[i] = 0xd0
+	}
+	if m.KeepsVersions {
+		i--
+		if m.KeepsVersions {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x1
+		i--
+		dAtA[i] = 0xc8
+	}
 	if m.ArchivedForAll {
 		i--
 		if m.ArchivedForAll {
@@ -913,6 +937,20 @@ func (m *Message) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	if m.unknownFields != nil {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
+	}
+	if m.VersionBytes != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.VersionBytes))
+		i--
+		dAtA[i] = 0x2
+		i--
+		dAtA[i] = 0x98
+	}
+	if m.Versions != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.Versions))
+		i--
+		dAtA[i] = 0x2
+		i--
+		dAtA[i] = 0x90
 	}
 	if m.PaidAnswers != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.PaidAnswers))
@@ -1782,6 +1820,12 @@ func (m *Room) SizeVT() (n int) {
 	if m.ArchivedForAll {
 		n += 3
 	}
+	if m.KeepsVersions {
+		n += 3
+	}
+	if m.LegalHold {
+		n += 3
+	}
 	n += len(m.unknownFields)
 	return n
 }
@@ -2069,6 +2113,12 @@ func (m *Message) SizeVT() (n int) {
 	}
 	if m.PaidAnswers != 0 {
 		n += 2 + protohelpers.SizeOfVarint(uint64(m.PaidAnswers))
+	}
+	if m.Versions != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.Versions))
+	}
+	if m.VersionBytes != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.VersionBytes))
 	}
 	n += len(m.unknownFields)
 	return n
@@ -3482,6 +3532,46 @@ func (m *Room) UnmarshalVT(dAtA []byte) error {
 				}
 			}
 			m.ArchivedForAll = bool(v != 0)
+		case 25:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field KeepsVersions", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.KeepsVersions = bool(v != 0)
+		case 26:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field LegalHold", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.LegalHold = bool(v != 0)
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
@@ -5436,6 +5526,44 @@ func (m *Message) UnmarshalVT(dAtA []byte) error {
 				b := dAtA[iNdEx]
 				iNdEx++
 				m.PaidAnswers |= uint32(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 34:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field Versions", wireType)
+			}
+			m.Versions = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.Versions |= uint32(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 35:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field VersionBytes", wireType)
+			}
+			m.VersionBytes = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.VersionBytes |= int64(b&0x7F) << shift
 				if b < 0x80 {
 					break
 				}

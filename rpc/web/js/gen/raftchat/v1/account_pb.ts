@@ -1640,6 +1640,7 @@ export const AccountService: GenService<{
    *
    * Reasons: as for ChangePassword, except that the guests of CreateGuest are
    * allowed. The application's guests get HOST_ACCOUNTS, like its other users.
+   * LEGAL_HOLD (FAILED_PRECONDITION) while a room of the user is on a legal hold.
    *
    * Retry: safe. After a success, a retry with the same token fails with
    * UNAUTHENTICATED, because the session has ended.

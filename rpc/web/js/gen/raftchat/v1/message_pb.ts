@@ -1972,6 +1972,8 @@ export const MessageService: GenService<{
    *   - INVALID (INVALID_ARGUMENT) while the message has STREAM_STATE_OPEN.
    *   - REVISION_CHANGED (ABORTED) if the revision in the request differs from
    *     the revision of the message.
+   *   - LIMIT (RESOURCE_EXHAUSTED) with Room.keeps_versions, if the message would
+   *     have more than 100 versions or 256 KiB of them. Send a new message.
    *   - NOT_ACCEPTED (PERMISSION_DENIED) in a direct room whose other user
    *     blocks the caller.
    *

@@ -20,7 +20,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file raftchat/admin/v1/host.proto.
  */
 export const file_raftchat_admin_v1_host: GenFile = /*@__PURE__*/
-  fileDesc("ChxyYWZ0Y2hhdC9hZG1pbi92MS9ob3N0LnByb3RvEhFyYWZ0Y2hhdC5hZG1pbi52MSKXAQoRRW5zdXJlVXNlclJlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEgwKBHVzZXIYAiABKAkSFAoMZGlzcGxheV9uYW1lGAMgASgJEhIKCmF2YXRhcl91cmkYBCABKAkSEQoEZGF0YRgFIAEoCUgAiAEBEhgKEGNsZWFyX2F2YXRhcl91cmkYBiABKAhCBwoFX2RhdGEiFAoSRW5zdXJlVXNlclJlc3BvbnNlIsMCChFFbnN1cmVSb29tUmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSCwoDa2V5GAIgASgJEhkKDGRpc3BsYXlfbmFtZRgDIAEoCUgAiAEBEhEKBGRhdGEYBCABKAlIAYgBARIhCgVydWxlcxgFIAEoCzISLnJhZnRjaGF0LnYxLlJ1bGVzEg8KB21lbWJlcnMYBiADKAkSDgoGdW5yZWFkGAcgASgEEhUKDXJlbW92ZV9vdGhlcnMYCCABKAgSEgoFdG9waWMYCSABKAlIAogBARIXCgphdmF0YXJfdXJpGAogASgJSAOIAQESFQoIYXJjaGl2ZWQYCyABKAhIBIgBAUIPCg1fZGlzcGxheV9uYW1lQgcKBV9kYXRhQggKBl90b3BpY0INCgtfYXZhdGFyX3VyaUILCglfYXJjaGl2ZWQiNQoSRW5zdXJlUm9vbVJlc3BvbnNlEh8KBHJvb20YASABKAsyES5yYWZ0Y2hhdC52MS5Sb29tIh4KD0ZpbmRSb29tUmVxdWVzdBILCgNrZXkYASABKAkiMwoQRmluZFJvb21SZXNwb25zZRIfCgRyb29tGAEgASgLMhEucmFmdGNoYXQudjEuUm9vbSJOChRSZW1vdmVNZW1iZXJzUmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSDwoHcm9vbV9pZBgCIAEoCRIPCgdtZW1iZXJzGAMgAygJIhcKFVJlbW92ZU1lbWJlcnNSZXNwb25zZSJeCgtQb3N0UmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSKQoHbWVzc2FnZRgCIAEoCzIYLnJhZnRjaGF0LnYxLlNlbmRSZXF1ZXN0Eg4KBnNlbmRlchgDIAEoCSI1CgxQb3N0UmVzcG9uc2USJQoHcmVjZWlwdBgBIAEoCzIULnJhZnRjaGF0LnYxLlJlY2VpcHQiXAoRQXBwZW5kUG9zdFJlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEjEKBmFwcGVuZBgCIAEoCzIhLnJhZnRjaGF0LnYxLkFwcGVuZE1lc3NhZ2VSZXF1ZXN0IhQKEkFwcGVuZFBvc3RSZXNwb25zZSJcChFVcGRhdGVQb3N0UmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSMQoGdXBkYXRlGAIgASgLMiEucmFmdGNoYXQudjEuVXBkYXRlTWVzc2FnZVJlcXVlc3QiFAoSVXBkYXRlUG9zdFJlc3BvbnNlIkYKE1JlYWRNZXNzYWdlc1JlcXVlc3QSLwoFcXVlcnkYASABKAsyIC5yYWZ0Y2hhdC52MS5MaXN0TWVzc2FnZXNSZXF1ZXN0IkcKFFJlYWRNZXNzYWdlc1Jlc3BvbnNlEi8KBHBhZ2UYASABKAsyIS5yYWZ0Y2hhdC52MS5MaXN0TWVzc2FnZXNSZXNwb25zZSIuCg9SZWFkRmlsZVJlcXVlc3QSCwoDdXJpGAEgASgJEg4KBm9mZnNldBgCIAEoBCJNChBSZWFkRmlsZVJlc3BvbnNlEisKCmF0dGFjaG1lbnQYASABKAsyFy5yYWZ0Y2hhdC52MS5BdHRhY2htZW50EgwKBGRhdGEYAiABKAwiowYKFUltcG9ydE1lc3NhZ2VzUmVxdWVzdBIPCgdyb29tX2lkGAEgASgJEhAKCHJvb21fa2V5GAogASgJEhEKCXJvb21fbmFtZRgCIAEoCRIRCglzb3VyY2VfaWQYDCABKAkSDgoGcHVibGljGA0gASgIEhQKDGRpcmVjdF91c2VycxgDIAMoCRIUCgxkaXNwbGF5X25hbWUYBCABKAkSDQoFdG9waWMYBSABKAkSDwoHbWVtYmVycxgGIAMoCRIVCg1vdGhlcl9tZW1iZXJzGBMgAygJEjQKCG1lc3NhZ2VzGAcgAygLMiIucmFmdGNoYXQuYWRtaW4udjEuSW1wb3J0ZWRNZXNzYWdlElEKDWRpc3BsYXlfbmFtZXMYCCADKAsyOi5yYWZ0Y2hhdC5hZG1pbi52MS5JbXBvcnRNZXNzYWdlc1JlcXVlc3QuRGlzcGxheU5hbWVzRW50cnkSFQoNdmFsaWRhdGVfb25seRgJIAEoCBIXCg9jb25maXJtZWRfdXNlcnMYCyADKAkSVAoPdXNlcl9zb3VyY2VfaWRzGA4gAygLMjsucmFmdGNoYXQuYWRtaW4udjEuSW1wb3J0TWVzc2FnZXNSZXF1ZXN0LlVzZXJTb3VyY2VJZHNFbnRyeRI3CgdkZXRhaWxzGA8gASgLMiYucmFmdGNoYXQuYWRtaW4udjEuSW1wb3J0ZWRSb29tRGV0YWlscxI6CgttZW1iZXJzaGlwcxgQIAMoCzIlLnJhZnRjaGF0LmFkbWluLnYxLkltcG9ydGVkTWVtYmVyc2hpcBIuCgV1c2VycxgRIAMoCzIfLnJhZnRjaGF0LmFkbWluLnYxLkltcG9ydGVkVXNlchIvCgtleHBvcnRfdGltZRgSIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXAaMwoRRGlzcGxheU5hbWVzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ARo0ChJVc2VyU291cmNlSWRzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASLPAQoTSW1wb3J0ZWRSb29tRGV0YWlscxIhCgVydWxlcxgBIAEoCzISLnJhZnRjaGF0LnYxLlJ1bGVzEhIKCmF2YXRhcl91cmkYAiABKAkSGAoQYXZhdGFyX2Zyb21faG9zdBgDIAEoCBIMCgRkYXRhGAQgASgJEi8KC2NyZWF0ZV90aW1lGAUgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIWCg5oaWRlc19hdWRpZW5jZRgGIAEoCBIQCghhcmNoaXZlZBgHIAEoCCLoAgoSSW1wb3J0ZWRNZW1iZXJzaGlwEgwKBHVzZXIYASABKAkSJQoEcm9sZRgCIAEoDjIXLnJhZnRjaGF0LnYxLk1lbWJlclJvbGUSLgoNcmVzdHJpY3RlZF9ieRgDIAEoDjIXLnJhZnRjaGF0LnYxLk1lbWJlclJvbGUSDwoHaW52aXRlchgEIAEoCRITCgt0aHJlYWRfcm9vdBgFIAEoCRIVCg1maXJzdF92aXNpYmxlGAYgASgJEjYKEmZpcnN0X3Zpc2libGVfdGltZRgHIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASFAoMZmlyc3RfdW5yZWFkGAggASgJEkAKFW5vdGlmaWNhdGlvbl9zZXR0aW5ncxgJIAEoCzIhLnJhZnRjaGF0LnYxLk5vdGlmaWNhdGlvblNldHRpbmdzEhAKCGFyY2hpdmVkGAogASgIEg4KBmhpZGRlbhgLIAMoCSKxAwoMSW1wb3J0ZWRVc2VyEgwKBG5hbWUYASABKAkSEQoJc291cmNlX2lkGAIgASgJEg8KB2RlbGV0ZWQYAyABKAgSJgoEa2luZBgEIAEoDjIYLnJhZnRjaGF0LnYxLkFjY291bnRLaW5kEhAKCGhvc3RfYm90GAUgASgIEhAKCGRpc2FibGVkGAYgASgIEhQKDGRpc3BsYXlfbmFtZRgHIAEoCRIeChZkaXNwbGF5X25hbWVfZnJvbV9ob3N0GAggASgIEhIKCmF2YXRhcl91cmkYCSABKAkSGAoQYXZhdGFyX2Zyb21faG9zdBgKIAEoCBIMCgRkYXRhGAsgASgJEiUKB3ByaXZhY3kYDCABKAsyFC5yYWZ0Y2hhdC52MS5Qcml2YWN5Ei8KC2NyZWF0ZV90aW1lGA0gASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIuCgpsb2dpbl90aW1lGA4gASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIPCgdibG9ja2VkGA8gAygJEhgKC3N0b3JhZ2Vfa2V5GBAgASgMQgOAAQEi8QMKD0ltcG9ydGVkTWVzc2FnZRIKCgJpZBgBIAEoCRIOCgZzZW5kZXIYAiABKAkSLwoLY3JlYXRlX3RpbWUYAyABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEi8KC3VwZGF0ZV90aW1lGAQgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIQCghyZXBseV90bxgFIAEoCRITCgt0aHJlYWRfcm9vdBgGIAEoCRI2CglyZWFjdGlvbnMYByADKAsyIy5yYWZ0Y2hhdC5hZG1pbi52MS5JbXBvcnRlZFJlYWN0aW9uEgwKBHRleHQYCCABKAkSEAoIbWVudGlvbnMYCSADKAkSLAoLYXR0YWNobWVudHMYCiADKAsyFy5yYWZ0Y2hhdC52MS5BdHRhY2htZW50EgwKBGRhdGEYCyABKAkSDAoEdHlwZRgMIAEoCRIOCgZwaW5uZWQYDSABKAgSDgoGc3lzdGVtGA4gASgIEhkKEW1lbnRpb25zX2V2ZXJ5b25lGA8gASgIEg4KBnNpbGVudBgQIAEoCBIPCgdjaG9pY2VzGBEgAygJEhEKCXJlcXVlc3RlchgSIAEoCRIXCg9zaG93c19yZXF1ZXN0ZXIYEyABKAgSDwoHZGVsZXRlZBgUIAEoCCIuChBJbXBvcnRlZFJlYWN0aW9uEgsKA2tleRgBIAEoCRINCgV1c2VycxgCIAMoCSKfAQoWSW1wb3J0TWVzc2FnZXNSZXNwb25zZRIPCgdyb29tX2lkGAEgASgJEg0KBWFkZGVkGAIgASgFEhAKCGV4aXN0aW5nGAMgASgFEiwKBW5vdGVzGAQgAygLMh0ucmFmdGNoYXQuYWRtaW4udjEuSW1wb3J0Tm90ZRITCgtuZXdfaW5kZXhlcxgFIAMoBRIQCghuZXdfcm9vbRgGIAEoCCJaCgpJbXBvcnROb3RlEg0KBWluZGV4GAEgASgFEi8KBGtpbmQYAiABKA4yIS5yYWZ0Y2hhdC5hZG1pbi52MS5JbXBvcnROb3RlS2luZBIMCgR0ZXh0GAMgASgJInoKEUltcG9ydEZpbGVSZXF1ZXN0EhEKCXVwbG9hZF9pZBgBIAEoCRIOCgZvZmZzZXQYAiABKAQSDAoEZGF0YRgDIAEoDBIMCgRuYW1lGAQgASgJEhIKCnNpemVfYnl0ZXMYBSABKAQSEgoKbWVkaWFfdHlwZRgGIAEoCSJUChJJbXBvcnRGaWxlUmVzcG9uc2USEQoJdXBsb2FkX2lkGAEgASgJEisKCmF0dGFjaG1lbnQYAiABKAsyFy5yYWZ0Y2hhdC52MS5BdHRhY2htZW50IjoKEkV4cG9ydFJvb21zUmVxdWVzdBIQCghyb29tX2lkcxgBIAMoCRISCgpwYWdlX3Rva2VuGAIgASgJImIKE0V4cG9ydFJvb21zUmVzcG9uc2USMgoHcmVjb3JkcxgBIAMoCzIhLnJhZnRjaGF0LmFkbWluLnYxLkV4cG9ydGVkUmVjb3JkEhcKD25leHRfcGFnZV90b2tlbhgCIAEoCSLGAQoORXhwb3J0ZWRSZWNvcmQSOAoEcm9vbRgBIAEoCzIoLnJhZnRjaGF0LmFkbWluLnYxLkltcG9ydE1lc3NhZ2VzUmVxdWVzdEgAEjUKB21lc3NhZ2UYAiABKAsyIi5yYWZ0Y2hhdC5hZG1pbi52MS5JbXBvcnRlZE1lc3NhZ2VIABI7CgptZW1iZXJzaGlwGAMgASgLMiUucmFmdGNoYXQuYWRtaW4udjEuSW1wb3J0ZWRNZW1iZXJzaGlwSABCBgoEa2luZCIjChJFeHBvcnRVc2Vyc1JlcXVlc3QSDQoFbmFtZXMYASADKAkiRQoTRXhwb3J0VXNlcnNSZXNwb25zZRIuCgV1c2VycxgBIAMoCzIfLnJhZnRjaGF0LmFkbWluLnYxLkltcG9ydGVkVXNlciqLAQoOSW1wb3J0Tm90ZUtpbmQSIAocSU1QT1JUX05PVEVfS0lORF9VTlNQRUNJRklFRBAAEhwKGElNUE9SVF9OT1RFX0tJTkRfQ0xFQU5FRBABEhoKFklNUE9SVF9OT1RFX0tJTkRfRU1QVFkQAhIdChlJTVBPUlRfTk9URV9LSU5EX1JFSkVDVEVEEAMyrwkKC0hvc3RTZXJ2aWNlElkKCkVuc3VyZVVzZXISJC5yYWZ0Y2hhdC5hZG1pbi52MS5FbnN1cmVVc2VyUmVxdWVzdBolLnJhZnRjaGF0LmFkbWluLnYxLkVuc3VyZVVzZXJSZXNwb25zZRJZCgpFbnN1cmVSb29tEiQucmFmdGNoYXQuYWRtaW4udjEuRW5zdXJlUm9vbVJlcXVlc3QaJS5yYWZ0Y2hhdC5hZG1pbi52MS5FbnN1cmVSb29tUmVzcG9uc2USUwoIRmluZFJvb20SIi5yYWZ0Y2hhdC5hZG1pbi52MS5GaW5kUm9vbVJlcXVlc3QaIy5yYWZ0Y2hhdC5hZG1pbi52MS5GaW5kUm9vbVJlc3BvbnNlEmIKDVJlbW92ZU1lbWJlcnMSJy5yYWZ0Y2hhdC5hZG1pbi52MS5SZW1vdmVNZW1iZXJzUmVxdWVzdBooLnJhZnRjaGF0LmFkbWluLnYxLlJlbW92ZU1lbWJlcnNSZXNwb25zZRJHCgRQb3N0Eh4ucmFmdGNoYXQuYWRtaW4udjEuUG9zdFJlcXVlc3QaHy5yYWZ0Y2hhdC5hZG1pbi52MS5Qb3N0UmVzcG9uc2USWQoKQXBwZW5kUG9zdBIkLnJhZnRjaGF0LmFkbWluLnYxLkFwcGVuZFBvc3RSZXF1ZXN0GiUucmFmdGNoYXQuYWRtaW4udjEuQXBwZW5kUG9zdFJlc3BvbnNlElkKClVwZGF0ZVBvc3QSJC5yYWZ0Y2hhdC5hZG1pbi52MS5VcGRhdGVQb3N0UmVxdWVzdBolLnJhZnRjaGF0LmFkbWluLnYxLlVwZGF0ZVBvc3RSZXNwb25zZRJfCgxSZWFkTWVzc2FnZXMSJi5yYWZ0Y2hhdC5hZG1pbi52MS5SZWFkTWVzc2FnZXNSZXF1ZXN0GicucmFmdGNoYXQuYWRtaW4udjEuUmVhZE1lc3NhZ2VzUmVzcG9uc2USUwoIUmVhZEZpbGUSIi5yYWZ0Y2hhdC5hZG1pbi52MS5SZWFkRmlsZVJlcXVlc3QaIy5yYWZ0Y2hhdC5hZG1pbi52MS5SZWFkRmlsZVJlc3BvbnNlEmUKDkltcG9ydE1lc3NhZ2VzEigucmFmdGNoYXQuYWRtaW4udjEuSW1wb3J0TWVzc2FnZXNSZXF1ZXN0GikucmFmdGNoYXQuYWRtaW4udjEuSW1wb3J0TWVzc2FnZXNSZXNwb25zZRJZCgpJbXBvcnRGaWxlEiQucmFmdGNoYXQuYWRtaW4udjEuSW1wb3J0RmlsZVJlcXVlc3QaJS5yYWZ0Y2hhdC5hZG1pbi52MS5JbXBvcnRGaWxlUmVzcG9uc2USXAoLRXhwb3J0Um9vbXMSJS5yYWZ0Y2hhdC5hZG1pbi52MS5FeHBvcnRSb29tc1JlcXVlc3QaJi5yYWZ0Y2hhdC5hZG1pbi52MS5FeHBvcnRSb29tc1Jlc3BvbnNlElwKC0V4cG9ydFVzZXJzEiUucmFmdGNoYXQuYWRtaW4udjEuRXhwb3J0VXNlcnNSZXF1ZXN0GiYucmFmdGNoYXQuYWRtaW4udjEuRXhwb3J0VXNlcnNSZXNwb25zZUImWiRleGFtcGxlLmNvbS9jaGF0L3JwYy9hZG1pbnBiO2FkbWlucGJiBnByb3RvMw", [file_google_protobuf_timestamp, file_raftchat_v1_account, file_raftchat_v1_message, file_raftchat_v1_profile, file_raftchat_v1_room]);
+  fileDesc("ChxyYWZ0Y2hhdC9hZG1pbi92MS9ob3N0LnByb3RvEhFyYWZ0Y2hhdC5hZG1pbi52MSKXAQoRRW5zdXJlVXNlclJlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEgwKBHVzZXIYAiABKAkSFAoMZGlzcGxheV9uYW1lGAMgASgJEhIKCmF2YXRhcl91cmkYBCABKAkSEQoEZGF0YRgFIAEoCUgAiAEBEhgKEGNsZWFyX2F2YXRhcl91cmkYBiABKAhCBwoFX2RhdGEiFAoSRW5zdXJlVXNlclJlc3BvbnNlItoCChFFbnN1cmVSb29tUmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSCwoDa2V5GAIgASgJEhkKDGRpc3BsYXlfbmFtZRgDIAEoCUgAiAEBEhEKBGRhdGEYBCABKAlIAYgBARIhCgVydWxlcxgFIAEoCzISLnJhZnRjaGF0LnYxLlJ1bGVzEg8KB21lbWJlcnMYBiADKAkSDgoGdW5yZWFkGAcgASgEEhUKDXJlbW92ZV9vdGhlcnMYCCABKAgSEgoFdG9waWMYCSABKAlIAogBARIXCgphdmF0YXJfdXJpGAogASgJSAOIAQESFQoIYXJjaGl2ZWQYCyABKAhIBIgBARIVCg1rZWVwX3ZlcnNpb25zGAwgASgIQg8KDV9kaXNwbGF5X25hbWVCBwoFX2RhdGFCCAoGX3RvcGljQg0KC19hdmF0YXJfdXJpQgsKCV9hcmNoaXZlZCI1ChJFbnN1cmVSb29tUmVzcG9uc2USHwoEcm9vbRgBIAEoCzIRLnJhZnRjaGF0LnYxLlJvb20iHgoPRmluZFJvb21SZXF1ZXN0EgsKA2tleRgBIAEoCSIzChBGaW5kUm9vbVJlc3BvbnNlEh8KBHJvb20YASABKAsyES5yYWZ0Y2hhdC52MS5Sb29tIk4KFFJlbW92ZU1lbWJlcnNSZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIPCgdyb29tX2lkGAIgASgJEg8KB21lbWJlcnMYAyADKAkiFwoVUmVtb3ZlTWVtYmVyc1Jlc3BvbnNlIl4KC1Bvc3RSZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIpCgdtZXNzYWdlGAIgASgLMhgucmFmdGNoYXQudjEuU2VuZFJlcXVlc3QSDgoGc2VuZGVyGAMgASgJIjUKDFBvc3RSZXNwb25zZRIlCgdyZWNlaXB0GAEgASgLMhQucmFmdGNoYXQudjEuUmVjZWlwdCJcChFBcHBlbmRQb3N0UmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSMQoGYXBwZW5kGAIgASgLMiEucmFmdGNoYXQudjEuQXBwZW5kTWVzc2FnZVJlcXVlc3QiFAoSQXBwZW5kUG9zdFJlc3BvbnNlIlwKEVVwZGF0ZVBvc3RSZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIxCgZ1cGRhdGUYAiABKAsyIS5yYWZ0Y2hhdC52MS5VcGRhdGVNZXNzYWdlUmVxdWVzdCIUChJVcGRhdGVQb3N0UmVzcG9uc2UiRgoTUmVhZE1lc3NhZ2VzUmVxdWVzdBIvCgVxdWVyeRgBIAEoCzIgLnJhZnRjaGF0LnYxLkxpc3RNZXNzYWdlc1JlcXVlc3QiRwoUUmVhZE1lc3NhZ2VzUmVzcG9uc2USLwoEcGFnZRgBIAEoCzIhLnJhZnRjaGF0LnYxLkxpc3RNZXNzYWdlc1Jlc3BvbnNlIjMKE1JlYWRWZXJzaW9uc1JlcXVlc3QSDwoHcm9vbV9pZBgBIAEoCRILCgNzZXEYAiABKAQiSwoUUmVhZFZlcnNpb25zUmVzcG9uc2USMwoIdmVyc2lvbnMYASADKAsyIS5yYWZ0Y2hhdC5hZG1pbi52MS5NZXNzYWdlVmVyc2lvbiLUAgoOTWVzc2FnZVZlcnNpb24SDAoEdGV4dBgBIAEoCRIQCghtZW50aW9ucxgCIAMoCRIZChFtZW50aW9uc19ldmVyeW9uZRgDIAEoCBIsCgthdHRhY2htZW50cxgEIAMoCzIXLnJhZnRjaGF0LnYxLkF0dGFjaG1lbnQSDAoEZGF0YRgFIAEoCRIMCgR0eXBlGAYgASgJEg8KB2Nob2ljZXMYByADKAkSEAoIcmVwbHlfdG8YCCABKAQSLwoLY3JlYXRlX3RpbWUYCSABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEjAKDHJlcGxhY2VfdGltZRgKIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDgoGZWRpdG9yGAsgASgJEhYKDmJ5X2FwcGxpY2F0aW9uGAwgASgIEg8KB2RlbGV0ZWQYDSABKAgiLgoPUmVhZEZpbGVSZXF1ZXN0EgsKA3VyaRgBIAEoCRIOCgZvZmZzZXQYAiABKAQiTQoQUmVhZEZpbGVSZXNwb25zZRIrCgphdHRhY2htZW50GAEgASgLMhcucmFmdGNoYXQudjEuQXR0YWNobWVudBIMCgRkYXRhGAIgASgMIqMGChVJbXBvcnRNZXNzYWdlc1JlcXVlc3QSDwoHcm9vbV9pZBgBIAEoCRIQCghyb29tX2tleRgKIAEoCRIRCglyb29tX25hbWUYAiABKAkSEQoJc291cmNlX2lkGAwgASgJEg4KBnB1YmxpYxgNIAEoCBIUCgxkaXJlY3RfdXNlcnMYAyADKAkSFAoMZGlzcGxheV9uYW1lGAQgASgJEg0KBXRvcGljGAUgASgJEg8KB21lbWJlcnMYBiADKAkSFQoNb3RoZXJfbWVtYmVycxgTIAMoCRI0CghtZXNzYWdlcxgHIAMoCzIiLnJhZnRjaGF0LmFkbWluLnYxLkltcG9ydGVkTWVzc2FnZRJRCg1kaXNwbGF5X25hbWVzGAggAygLMjoucmFmdGNoYXQuYWRtaW4udjEuSW1wb3J0TWVzc2FnZXNSZXF1ZXN0LkRpc3BsYXlOYW1lc0VudHJ5EhUKDXZhbGlkYXRlX29ubHkYCSABKAgSFwoPY29uZmlybWVkX3VzZXJzGAsgAygJElQKD3VzZXJfc291cmNlX2lkcxgOIAMoCzI7LnJhZnRjaGF0LmFkbWluLnYxLkltcG9ydE1lc3NhZ2VzUmVxdWVzdC5Vc2VyU291cmNlSWRzRW50cnkSNwoHZGV0YWlscxgPIAEoCzImLnJhZnRjaGF0LmFkbWluLnYxLkltcG9ydGVkUm9vbURldGFpbHMSOgoLbWVtYmVyc2hpcHMYECADKAsyJS5yYWZ0Y2hhdC5hZG1pbi52MS5JbXBvcnRlZE1lbWJlcnNoaXASLgoFdXNlcnMYESADKAsyHy5yYWZ0Y2hhdC5hZG1pbi52MS5JbXBvcnRlZFVzZXISLwoLZXhwb3J0X3RpbWUYEiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wGjMKEURpc3BsYXlOYW1lc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEaNAoSVXNlclNvdXJjZUlkc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEi+wEKE0ltcG9ydGVkUm9vbURldGFpbHMSIQoFcnVsZXMYASABKAsyEi5yYWZ0Y2hhdC52MS5SdWxlcxISCgphdmF0YXJfdXJpGAIgASgJEhgKEGF2YXRhcl9mcm9tX2hvc3QYAyABKAgSDAoEZGF0YRgEIAEoCRIvCgtjcmVhdGVfdGltZRgFIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASFgoOaGlkZXNfYXVkaWVuY2UYBiABKAgSEAoIYXJjaGl2ZWQYByABKAgSFgoOa2VlcHNfdmVyc2lvbnMYCCABKAgSEgoKbGVnYWxfaG9sZBgJIAEoCCLoAgoSSW1wb3J0ZWRNZW1iZXJzaGlwEgwKBHVzZXIYASABKAkSJQoEcm9sZRgCIAEoDjIXLnJhZnRjaGF0LnYxLk1lbWJlclJvbGUSLgoNcmVzdHJpY3RlZF9ieRgDIAEoDjIXLnJhZnRjaGF0LnYxLk1lbWJlclJvbGUSDwoHaW52aXRlchgEIAEoCRITCgt0aHJlYWRfcm9vdBgFIAEoCRIVCg1maXJzdF92aXNpYmxlGAYgASgJEjYKEmZpcnN0X3Zpc2libGVfdGltZRgHIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASFAoMZmlyc3RfdW5yZWFkGAggASgJEkAKFW5vdGlmaWNhdGlvbl9zZXR0aW5ncxgJIAEoCzIhLnJhZnRjaGF0LnYxLk5vdGlmaWNhdGlvblNldHRpbmdzEhAKCGFyY2hpdmVkGAogASgIEg4KBmhpZGRlbhgLIAMoCSKxAwoMSW1wb3J0ZWRVc2VyEgwKBG5hbWUYASABKAkSEQoJc291cmNlX2lkGAIgASgJEg8KB2RlbGV0ZWQYAyABKAgSJgoEa2luZBgEIAEoDjIYLnJhZnRjaGF0LnYxLkFjY291bnRLaW5kEhAKCGhvc3RfYm90GAUgASgIEhAKCGRpc2FibGVkGAYgASgIEhQKDGRpc3BsYXlfbmFtZRgHIAEoCRIeChZkaXNwbGF5X25hbWVfZnJvbV9ob3N0GAggASgIEhIKCmF2YXRhcl91cmkYCSABKAkSGAoQYXZhdGFyX2Zyb21faG9zdBgKIAEoCBIMCgRkYXRhGAsgASgJEiUKB3ByaXZhY3kYDCABKAsyFC5yYWZ0Y2hhdC52MS5Qcml2YWN5Ei8KC2NyZWF0ZV90aW1lGA0gASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIuCgpsb2dpbl90aW1lGA4gASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIPCgdibG9ja2VkGA8gAygJEhgKC3N0b3JhZ2Vfa2V5GBAgASgMQgOAAQEipgQKD0ltcG9ydGVkTWVzc2FnZRIKCgJpZBgBIAEoCRIOCgZzZW5kZXIYAiABKAkSLwoLY3JlYXRlX3RpbWUYAyABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEi8KC3VwZGF0ZV90aW1lGAQgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIQCghyZXBseV90bxgFIAEoCRITCgt0aHJlYWRfcm9vdBgGIAEoCRI2CglyZWFjdGlvbnMYByADKAsyIy5yYWZ0Y2hhdC5hZG1pbi52MS5JbXBvcnRlZFJlYWN0aW9uEgwKBHRleHQYCCABKAkSEAoIbWVudGlvbnMYCSADKAkSLAoLYXR0YWNobWVudHMYCiADKAsyFy5yYWZ0Y2hhdC52MS5BdHRhY2htZW50EgwKBGRhdGEYCyABKAkSDAoEdHlwZRgMIAEoCRIOCgZwaW5uZWQYDSABKAgSDgoGc3lzdGVtGA4gASgIEhkKEW1lbnRpb25zX2V2ZXJ5b25lGA8gASgIEg4KBnNpbGVudBgQIAEoCBIPCgdjaG9pY2VzGBEgAygJEhEKCXJlcXVlc3RlchgSIAEoCRIXCg9zaG93c19yZXF1ZXN0ZXIYEyABKAgSDwoHZGVsZXRlZBgUIAEoCBIzCgh2ZXJzaW9ucxgVIAMoCzIhLnJhZnRjaGF0LmFkbWluLnYxLk1lc3NhZ2VWZXJzaW9uIi4KEEltcG9ydGVkUmVhY3Rpb24SCwoDa2V5GAEgASgJEg0KBXVzZXJzGAIgAygJIp8BChZJbXBvcnRNZXNzYWdlc1Jlc3BvbnNlEg8KB3Jvb21faWQYASABKAkSDQoFYWRkZWQYAiABKAUSEAoIZXhpc3RpbmcYAyABKAUSLAoFbm90ZXMYBCADKAsyHS5yYWZ0Y2hhdC5hZG1pbi52MS5JbXBvcnROb3RlEhMKC25ld19pbmRleGVzGAUgAygFEhAKCG5ld19yb29tGAYgASgIIloKCkltcG9ydE5vdGUSDQoFaW5kZXgYASABKAUSLwoEa2luZBgCIAEoDjIhLnJhZnRjaGF0LmFkbWluLnYxLkltcG9ydE5vdGVLaW5kEgwKBHRleHQYAyABKAkiegoRSW1wb3J0RmlsZVJlcXVlc3QSEQoJdXBsb2FkX2lkGAEgASgJEg4KBm9mZnNldBgCIAEoBBIMCgRkYXRhGAMgASgMEgwKBG5hbWUYBCABKAkSEgoKc2l6ZV9ieXRlcxgFIAEoBBISCgptZWRpYV90eXBlGAYgASgJIlQKEkltcG9ydEZpbGVSZXNwb25zZRIRCgl1cGxvYWRfaWQYASABKAkSKwoKYXR0YWNobWVudBgCIAEoCzIXLnJhZnRjaGF0LnYxLkF0dGFjaG1lbnQiOgoSRXhwb3J0Um9vbXNSZXF1ZXN0EhAKCHJvb21faWRzGAEgAygJEhIKCnBhZ2VfdG9rZW4YAiABKAkiYgoTRXhwb3J0Um9vbXNSZXNwb25zZRIyCgdyZWNvcmRzGAEgAygLMiEucmFmdGNoYXQuYWRtaW4udjEuRXhwb3J0ZWRSZWNvcmQSFwoPbmV4dF9wYWdlX3Rva2VuGAIgASgJIsYBCg5FeHBvcnRlZFJlY29yZBI4CgRyb29tGAEgASgLMigucmFmdGNoYXQuYWRtaW4udjEuSW1wb3J0TWVzc2FnZXNSZXF1ZXN0SAASNQoHbWVzc2FnZRgCIAEoCzIiLnJhZnRjaGF0LmFkbWluLnYxLkltcG9ydGVkTWVzc2FnZUgAEjsKCm1lbWJlcnNoaXAYAyABKAsyJS5yYWZ0Y2hhdC5hZG1pbi52MS5JbXBvcnRlZE1lbWJlcnNoaXBIAEIGCgRraW5kIiMKEkV4cG9ydFVzZXJzUmVxdWVzdBINCgVuYW1lcxgBIAMoCSJFChNFeHBvcnRVc2Vyc1Jlc3BvbnNlEi4KBXVzZXJzGAEgAygLMh8ucmFmdGNoYXQuYWRtaW4udjEuSW1wb3J0ZWRVc2VyKosBCg5JbXBvcnROb3RlS2luZBIgChxJTVBPUlRfTk9URV9LSU5EX1VOU1BFQ0lGSUVEEAASHAoYSU1QT1JUX05PVEVfS0lORF9DTEVBTkVEEAESGgoWSU1QT1JUX05PVEVfS0lORF9FTVBUWRACEh0KGUlNUE9SVF9OT1RFX0tJTkRfUkVKRUNURUQQAzKvCQoLSG9zdFNlcnZpY2USWQoKRW5zdXJlVXNlchIkLnJhZnRjaGF0LmFkbWluLnYxLkVuc3VyZVVzZXJSZXF1ZXN0GiUucmFmdGNoYXQuYWRtaW4udjEuRW5zdXJlVXNlclJlc3BvbnNlElkKCkVuc3VyZVJvb20SJC5yYWZ0Y2hhdC5hZG1pbi52MS5FbnN1cmVSb29tUmVxdWVzdBolLnJhZnRjaGF0LmFkbWluLnYxLkVuc3VyZVJvb21SZXNwb25zZRJTCghGaW5kUm9vbRIiLnJhZnRjaGF0LmFkbWluLnYxLkZpbmRSb29tUmVxdWVzdBojLnJhZnRjaGF0LmFkbWluLnYxLkZpbmRSb29tUmVzcG9uc2USYgoNUmVtb3ZlTWVtYmVycxInLnJhZnRjaGF0LmFkbWluLnYxLlJlbW92ZU1lbWJlcnNSZXF1ZXN0GigucmFmdGNoYXQuYWRtaW4udjEuUmVtb3ZlTWVtYmVyc1Jlc3BvbnNlEkcKBFBvc3QSHi5yYWZ0Y2hhdC5hZG1pbi52MS5Qb3N0UmVxdWVzdBofLnJhZnRjaGF0LmFkbWluLnYxLlBvc3RSZXNwb25zZRJZCgpBcHBlbmRQb3N0EiQucmFmdGNoYXQuYWRtaW4udjEuQXBwZW5kUG9zdFJlcXVlc3QaJS5yYWZ0Y2hhdC5hZG1pbi52MS5BcHBlbmRQb3N0UmVzcG9uc2USWQoKVXBkYXRlUG9zdBIkLnJhZnRjaGF0LmFkbWluLnYxLlVwZGF0ZVBvc3RSZXF1ZXN0GiUucmFmdGNoYXQuYWRtaW4udjEuVXBkYXRlUG9zdFJlc3BvbnNlEl8KDFJlYWRNZXNzYWdlcxImLnJhZnRjaGF0LmFkbWluLnYxLlJlYWRNZXNzYWdlc1JlcXVlc3QaJy5yYWZ0Y2hhdC5hZG1pbi52MS5SZWFkTWVzc2FnZXNSZXNwb25zZRJTCghSZWFkRmlsZRIiLnJhZnRjaGF0LmFkbWluLnYxLlJlYWRGaWxlUmVxdWVzdBojLnJhZnRjaGF0LmFkbWluLnYxLlJlYWRGaWxlUmVzcG9uc2USZQoOSW1wb3J0TWVzc2FnZXMSKC5yYWZ0Y2hhdC5hZG1pbi52MS5JbXBvcnRNZXNzYWdlc1JlcXVlc3QaKS5yYWZ0Y2hhdC5hZG1pbi52MS5JbXBvcnRNZXNzYWdlc1Jlc3BvbnNlElkKCkltcG9ydEZpbGUSJC5yYWZ0Y2hhdC5hZG1pbi52MS5JbXBvcnRGaWxlUmVxdWVzdBolLnJhZnRjaGF0LmFkbWluLnYxLkltcG9ydEZpbGVSZXNwb25zZRJcCgtFeHBvcnRSb29tcxIlLnJhZnRjaGF0LmFkbWluLnYxLkV4cG9ydFJvb21zUmVxdWVzdBomLnJhZnRjaGF0LmFkbWluLnYxLkV4cG9ydFJvb21zUmVzcG9uc2USXAoLRXhwb3J0VXNlcnMSJS5yYWZ0Y2hhdC5hZG1pbi52MS5FeHBvcnRVc2Vyc1JlcXVlc3QaJi5yYWZ0Y2hhdC5hZG1pbi52MS5FeHBvcnRVc2Vyc1Jlc3BvbnNlQiZaJGV4YW1wbGUuY29tL2NoYXQvcnBjL2FkbWlucGI7YWRtaW5wYmIGcHJvdG8z", [file_google_protobuf_timestamp, file_raftchat_v1_account, file_raftchat_v1_message, file_raftchat_v1_profile, file_raftchat_v1_room]);
 
 /**
  * @generated from message raftchat.admin.v1.EnsureUserRequest
@@ -185,6 +185,14 @@ export type EnsureRoomRequest = Message<"raftchat.admin.v1.EnsureRoomRequest"> &
    * @generated from field: optional bool archived = 11;
    */
   archived?: boolean | undefined;
+
+  /**
+   * Makes the room keep the earlier versions of its messages. False changes
+   * nothing; see AdminService.SetRecordKeeping. It needs feature level 3.
+   *
+   * @generated from field: bool keep_versions = 12;
+   */
+  keepVersions: boolean;
 };
 
 /**
@@ -462,6 +470,159 @@ export const ReadMessagesResponseSchema: GenMessage<ReadMessagesResponse> = /*@_
   messageDesc(file_raftchat_admin_v1_host, 15);
 
 /**
+ * @generated from message raftchat.admin.v1.ReadVersionsRequest
+ */
+export type ReadVersionsRequest = Message<"raftchat.admin.v1.ReadVersionsRequest"> & {
+  /**
+   * The room or thread of the message.
+   *
+   * @generated from field: string room_id = 1;
+   */
+  roomId: string;
+
+  /**
+   * The number of the message.
+   *
+   * @generated from field: uint64 seq = 2;
+   */
+  seq: bigint;
+};
+
+/**
+ * Describes the message raftchat.admin.v1.ReadVersionsRequest.
+ * Use `create(ReadVersionsRequestSchema)` to create a new message.
+ */
+export const ReadVersionsRequestSchema: GenMessage<ReadVersionsRequest> = /*@__PURE__*/
+  messageDesc(file_raftchat_admin_v1_host, 16);
+
+/**
+ * @generated from message raftchat.admin.v1.ReadVersionsResponse
+ */
+export type ReadVersionsResponse = Message<"raftchat.admin.v1.ReadVersionsResponse"> & {
+  /**
+   * All versions, oldest first, without the present content of the message.
+   *
+   * @generated from field: repeated raftchat.admin.v1.MessageVersion versions = 1;
+   */
+  versions: MessageVersion[];
+};
+
+/**
+ * Describes the message raftchat.admin.v1.ReadVersionsResponse.
+ * Use `create(ReadVersionsResponseSchema)` to create a new message.
+ */
+export const ReadVersionsResponseSchema: GenMessage<ReadVersionsResponse> = /*@__PURE__*/
+  messageDesc(file_raftchat_admin_v1_host, 17);
+
+/**
+ * MessageVersion is the content that an edit or a deletion has replaced. The
+ * fields up to reply_to are those of raftchat.v1.Message.
+ *
+ * @generated from message raftchat.admin.v1.MessageVersion
+ */
+export type MessageVersion = Message<"raftchat.admin.v1.MessageVersion"> & {
+  /**
+   * At most 16 KiB.
+   *
+   * @generated from field: string text = 1;
+   */
+  text: string;
+
+  /**
+   * The names of the mentioned users.
+   *
+   * @generated from field: repeated string mentions = 2;
+   */
+  mentions: string[];
+
+  /**
+   * Whether the version mentions all members.
+   *
+   * @generated from field: bool mentions_everyone = 3;
+   */
+  mentionsEveryone: boolean;
+
+  /**
+   * ReadFile returns the stored files.
+   *
+   * @generated from field: repeated raftchat.v1.Attachment attachments = 4;
+   */
+  attachments: Attachment[];
+
+  /**
+   * Custom data.
+   *
+   * @generated from field: string data = 5;
+   */
+  data: string;
+
+  /**
+   * See raftchat.v1.Message.type.
+   *
+   * @generated from field: string type = 6;
+   */
+  type: string;
+
+  /**
+   * See raftchat.v1.Message.choices.
+   *
+   * @generated from field: repeated string choices = 7;
+   */
+  choices: string[];
+
+  /**
+   * The number of the quoted message. An import takes ImportedMessage.reply_to
+   * instead.
+   *
+   * @generated from field: uint64 reply_to = 8;
+   */
+  replyTo: bigint;
+
+  /**
+   * When the message was sent, or got this content by an edit.
+   *
+   * @generated from field: google.protobuf.Timestamp create_time = 9;
+   */
+  createTime?: Timestamp | undefined;
+
+  /**
+   * When the message was edited or deleted.
+   *
+   * @generated from field: google.protobuf.Timestamp replace_time = 10;
+   */
+  replaceTime?: Timestamp | undefined;
+
+  /**
+   * The user who has edited or deleted the message. Empty if that caller had no
+   * account, or if the account was deleted.
+   *
+   * @generated from field: string editor = 11;
+   */
+  editor: string;
+
+  /**
+   * Whether the application has made the change, perhaps in the name of editor.
+   *
+   * @generated from field: bool by_application = 12;
+   */
+  byApplication: boolean;
+
+  /**
+   * Whether the change was a deletion.
+   *
+   * @generated from field: bool deleted = 13;
+   */
+  deleted: boolean;
+};
+
+/**
+ * Describes the message raftchat.admin.v1.MessageVersion.
+ * Use `create(MessageVersionSchema)` to create a new message.
+ */
+export const MessageVersionSchema: GenMessage<MessageVersion> = /*@__PURE__*/
+  messageDesc(file_raftchat_admin_v1_host, 18);
+
+/**
  * @generated from message raftchat.admin.v1.ReadFileRequest
  */
 export type ReadFileRequest = Message<"raftchat.admin.v1.ReadFileRequest"> & {
@@ -485,7 +646,7 @@ export type ReadFileRequest = Message<"raftchat.admin.v1.ReadFileRequest"> & {
  * Use `create(ReadFileRequestSchema)` to create a new message.
  */
 export const ReadFileRequestSchema: GenMessage<ReadFileRequest> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_host, 16);
+  messageDesc(file_raftchat_admin_v1_host, 19);
 
 /**
  * @generated from message raftchat.admin.v1.ReadFileResponse
@@ -511,7 +672,7 @@ export type ReadFileResponse = Message<"raftchat.admin.v1.ReadFileResponse"> & {
  * Use `create(ReadFileResponseSchema)` to create a new message.
  */
 export const ReadFileResponseSchema: GenMessage<ReadFileResponse> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_host, 17);
+  messageDesc(file_raftchat_admin_v1_host, 20);
 
 /**
  * ImportMessagesRequest may have up to 4 MiB, or 1 MiB with a host key. It
@@ -692,7 +853,7 @@ export type ImportMessagesRequest = Message<"raftchat.admin.v1.ImportMessagesReq
  * Use `create(ImportMessagesRequestSchema)` to create a new message.
  */
 export const ImportMessagesRequestSchema: GenMessage<ImportMessagesRequest> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_host, 18);
+  messageDesc(file_raftchat_admin_v1_host, 21);
 
 /**
  * ImportedRoomDetails has the fields of raftchat.v1.Room with the same names.
@@ -750,6 +911,20 @@ export type ImportedRoomDetails = Message<"raftchat.admin.v1.ImportedRoomDetails
    * @generated from field: bool archived = 7;
    */
   archived: boolean;
+
+  /**
+   * See AdminService.SetRecordKeeping. It needs feature level 3.
+   *
+   * @generated from field: bool keeps_versions = 8;
+   */
+  keepsVersions: boolean;
+
+  /**
+   * It implies keeps_versions.
+   *
+   * @generated from field: bool legal_hold = 9;
+   */
+  legalHold: boolean;
 };
 
 /**
@@ -757,7 +932,7 @@ export type ImportedRoomDetails = Message<"raftchat.admin.v1.ImportedRoomDetails
  * Use `create(ImportedRoomDetailsSchema)` to create a new message.
  */
 export const ImportedRoomDetailsSchema: GenMessage<ImportedRoomDetails> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_host, 19);
+  messageDesc(file_raftchat_admin_v1_host, 22);
 
 /**
  * ImportedMembership is the role of a user in a room, or the state of a member
@@ -858,7 +1033,7 @@ export type ImportedMembership = Message<"raftchat.admin.v1.ImportedMembership">
  * Use `create(ImportedMembershipSchema)` to create a new message.
  */
 export const ImportedMembershipSchema: GenMessage<ImportedMembership> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_host, 20);
+  messageDesc(file_raftchat_admin_v1_host, 23);
 
 /**
  * ImportedUser is an account of another cluster. Most fields are those of
@@ -988,7 +1163,7 @@ export type ImportedUser = Message<"raftchat.admin.v1.ImportedUser"> & {
  * Use `create(ImportedUserSchema)` to create a new message.
  */
 export const ImportedUserSchema: GenMessage<ImportedUser> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_host, 21);
+  messageDesc(file_raftchat_admin_v1_host, 24);
 
 /**
  * ImportedMessage is a message of another chat.
@@ -1137,12 +1312,21 @@ export type ImportedMessage = Message<"raftchat.admin.v1.ImportedMessage"> & {
   showsRequester: boolean;
 
   /**
-   * The message was deleted or has expired, and only keeps the place of its
-   * thread. It needs nothing but id and create_time.
+   * The message was deleted or has expired, and only keeps its versions or the
+   * place of its thread. Without versions, it needs only id and create_time.
    *
    * @generated from field: bool deleted = 20;
    */
   deleted: boolean;
+
+  /**
+   * The earlier versions, oldest first: at most 100 with 256 KiB, and one for the
+   * deletion. Successive versions name a file that they share by the same URI.
+   * They need feature level 3.
+   *
+   * @generated from field: repeated raftchat.admin.v1.MessageVersion versions = 21;
+   */
+  versions: MessageVersion[];
 };
 
 /**
@@ -1150,7 +1334,7 @@ export type ImportedMessage = Message<"raftchat.admin.v1.ImportedMessage"> & {
  * Use `create(ImportedMessageSchema)` to create a new message.
  */
 export const ImportedMessageSchema: GenMessage<ImportedMessage> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_host, 22);
+  messageDesc(file_raftchat_admin_v1_host, 25);
 
 /**
  * ImportedReaction lists the users who have the same reaction to a message.
@@ -1178,7 +1362,7 @@ export type ImportedReaction = Message<"raftchat.admin.v1.ImportedReaction"> & {
  * Use `create(ImportedReactionSchema)` to create a new message.
  */
 export const ImportedReactionSchema: GenMessage<ImportedReaction> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_host, 23);
+  messageDesc(file_raftchat_admin_v1_host, 26);
 
 /**
  * @generated from message raftchat.admin.v1.ImportMessagesResponse
@@ -1235,7 +1419,7 @@ export type ImportMessagesResponse = Message<"raftchat.admin.v1.ImportMessagesRe
  * Use `create(ImportMessagesResponseSchema)` to create a new message.
  */
 export const ImportMessagesResponseSchema: GenMessage<ImportMessagesResponse> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_host, 24);
+  messageDesc(file_raftchat_admin_v1_host, 27);
 
 /**
  * ImportNote says why a message was not imported as it is.
@@ -1271,7 +1455,7 @@ export type ImportNote = Message<"raftchat.admin.v1.ImportNote"> & {
  * Use `create(ImportNoteSchema)` to create a new message.
  */
 export const ImportNoteSchema: GenMessage<ImportNote> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_host, 25);
+  messageDesc(file_raftchat_admin_v1_host, 28);
 
 /**
  * @generated from message raftchat.admin.v1.ImportFileRequest
@@ -1325,7 +1509,7 @@ export type ImportFileRequest = Message<"raftchat.admin.v1.ImportFileRequest"> &
  * Use `create(ImportFileRequestSchema)` to create a new message.
  */
 export const ImportFileRequestSchema: GenMessage<ImportFileRequest> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_host, 26);
+  messageDesc(file_raftchat_admin_v1_host, 29);
 
 /**
  * @generated from message raftchat.admin.v1.ImportFileResponse
@@ -1351,7 +1535,7 @@ export type ImportFileResponse = Message<"raftchat.admin.v1.ImportFileResponse">
  * Use `create(ImportFileResponseSchema)` to create a new message.
  */
 export const ImportFileResponseSchema: GenMessage<ImportFileResponse> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_host, 27);
+  messageDesc(file_raftchat_admin_v1_host, 30);
 
 /**
  * @generated from message raftchat.admin.v1.ExportRoomsRequest
@@ -1377,7 +1561,7 @@ export type ExportRoomsRequest = Message<"raftchat.admin.v1.ExportRoomsRequest">
  * Use `create(ExportRoomsRequestSchema)` to create a new message.
  */
 export const ExportRoomsRequestSchema: GenMessage<ExportRoomsRequest> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_host, 28);
+  messageDesc(file_raftchat_admin_v1_host, 31);
 
 /**
  * @generated from message raftchat.admin.v1.ExportRoomsResponse
@@ -1405,7 +1589,7 @@ export type ExportRoomsResponse = Message<"raftchat.admin.v1.ExportRoomsResponse
  * Use `create(ExportRoomsResponseSchema)` to create a new message.
  */
 export const ExportRoomsResponseSchema: GenMessage<ExportRoomsResponse> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_host, 29);
+  messageDesc(file_raftchat_admin_v1_host, 32);
 
 /**
  * ExportedRecord is a part of a room.
@@ -1450,7 +1634,7 @@ export type ExportedRecord = Message<"raftchat.admin.v1.ExportedRecord"> & {
  * Use `create(ExportedRecordSchema)` to create a new message.
  */
 export const ExportedRecordSchema: GenMessage<ExportedRecord> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_host, 30);
+  messageDesc(file_raftchat_admin_v1_host, 33);
 
 /**
  * @generated from message raftchat.admin.v1.ExportUsersRequest
@@ -1469,7 +1653,7 @@ export type ExportUsersRequest = Message<"raftchat.admin.v1.ExportUsersRequest">
  * Use `create(ExportUsersRequestSchema)` to create a new message.
  */
 export const ExportUsersRequestSchema: GenMessage<ExportUsersRequest> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_host, 31);
+  messageDesc(file_raftchat_admin_v1_host, 34);
 
 /**
  * @generated from message raftchat.admin.v1.ExportUsersResponse
@@ -1489,7 +1673,7 @@ export type ExportUsersResponse = Message<"raftchat.admin.v1.ExportUsersResponse
  * Use `create(ExportUsersResponseSchema)` to create a new message.
  */
 export const ExportUsersResponseSchema: GenMessage<ExportUsersResponse> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_host, 32);
+  messageDesc(file_raftchat_admin_v1_host, 35);
 
 /**
  * ImportNoteKind says what has happened to a message with a note.
@@ -1698,8 +1882,8 @@ export const HostService: GenService<{
     output: typeof ReadMessagesResponseSchema;
   },
   /**
-   * ReadFile returns a part of any stored file that a message, an avatar or a
-   * report has. Compare the whole content with Attachment.sha256.
+   * ReadFile returns a part of any stored file that a message, a version, an
+   * avatar or a report has. Compare the whole content with Attachment.sha256.
    *
    * Reasons: those of raftchat.v1.FileService.DownloadFile.
    *
@@ -1790,9 +1974,9 @@ export const HostService: GenService<{
    * takes. AdminService.ListRooms finds their IDs, ExportUsers describes the
    * users whom the records name, and ReadFile returns their files.
    *
-   * An export has nothing that is deleted, erased or expired. It is not a
-   * snapshot: each page has the state at its own time. A page token is valid on
-   * all nodes.
+   * An export has nothing that is erased or expired, and a deleted message only
+   * if it has versions. It is not a snapshot: each page has the state at its own
+   * time. A page token is valid on all nodes.
    *
    * @generated from rpc raftchat.admin.v1.HostService.ExportRooms
    */
