@@ -95,6 +95,8 @@ func checkReactFeatures(t *testing.T, dir string) {
 	// A card has the contexts of the application, and keeps its state.
 	a.click("chat-room button", "Tea? 0 votes")
 	a.sees("[part~=message]", "a broken poll")
+	a.click("chat-room button", "0 stars for a poll")
+	a.showsAdditions("message-footer", "1 stars for a poll")
 	edit := func(seq uint64, data string) {
 		assert.NoError(t, s.node.Admin().Edit(t.Context(), room.ID, seq, client.Draft{Text: "a poll", Data: data}))
 	}
@@ -102,6 +104,17 @@ func checkReactFeatures(t *testing.T, dir string) {
 	a.sees("chat-room button", "Coffee? 1 votes")
 	edit(broken, `{"question": "Cake?"}`)
 	a.sees("chat-room button", "Cake? 0 votes")
+
+	// So does an addition, which also follows the state of the application.
+	a.showsAdditions("message-footer", "1 stars for a poll,0 stars for a poll")
+	a.showsAdditions("room-label", "Second with 2 cards")
+
+	// A component without content leaves the field in place.
+	room.setClosed(true)
+	a.sees("textarea:disabled", "")
+	room.setData("done")
+	a.showsAdditions("read-only-notice", "closed: done")
+	a.misses("textarea", "")
 
 	// The hook and the events work, and cards end with their room.
 	a.sees("#titles", "First,Second")

@@ -8,7 +8,7 @@
  *
  * @module
  */
-import type { Message, Mirror } from "chat-client";
+import type { Message, Mirror, Room } from "chat-client";
 import * as React from "react";
 import { createPortal } from "react-dom";
 import { registerCard, session, type Card, type MessageActions, type RoomFilter } from "./ui/index.ts";
@@ -72,6 +72,15 @@ interface Props {
   /** The components that show messages with a type. */
   cards?: Cards;
 
+  /** messageFooter returns what appears below a message, such as a translation. */
+  messageFooter?(message: Message, room: Room): React.ReactNode;
+
+  /** roomLabel returns what the list adds to the row of a room, such as a status. */
+  roomLabel?(room: Room): React.ReactNode;
+
+  /** readOnlyNotice returns what replaces the field while the user may not send. */
+  readOnlyNotice?(room: Room): React.ReactNode;
+
   /** Whether ChatPopup connects only when its window opens. */
   lazy?: boolean;
 
@@ -88,32 +97,34 @@ interface Props {
   onUnread?(detail: HTMLElementEventMap["chat-unread"]["detail"]): void;
 }
 
-type ConversationProps = "cards" | "layout" | "hideActions" | "voiceMessages" | "messageActions";
+type ContentProps = "cards" | "messageFooter" | "readOnlyNotice";
+type ConversationProps = ContentProps | "layout" | "hideActions" | "voiceMessages" | "messageActions";
+type ListProps = "filter" | "roomLabel" | "onOpen";
 type RoomProps = ConversationProps | "roomKey" | "onMissingRoom";
 
 /** ChatRoom shows one complete conversation. */
 export const ChatRoom = component<"chat-room", RoomProps>("chat-room");
 
 /** ChatPopup shows a button that opens one conversation, or their list. */
-export const ChatPopup = component<"chat-popup", RoomProps | "filter" | "lazy" | "onOpen" | "onUnread">("chat-popup");
+export const ChatPopup = component<"chat-popup", RoomProps | ListProps | "lazy" | "onUnread">("chat-popup");
 
 /** ChatRoomList shows and finds the conversations of the user. */
-export const ChatRoomList = component<"chat-room-list", "for" | "filter" | "onOpen">("chat-room-list");
+export const ChatRoomList = component<"chat-room-list", "for" | ListProps>("chat-room-list");
 
 /** ChatUnread shows the number of unread messages, of one room or of all. */
 export const ChatUnread = component<"chat-unread", "roomKey" | "onUnread">("chat-unread");
 
 /** ChatApp shows the list of conversations beside the open one. */
-export const ChatApp = component<"chat-app", ConversationProps | "filter" | "onOpen" | "onTitle">("chat-app");
+export const ChatApp = component<"chat-app", ConversationProps | ListProps | "onTitle">("chat-app");
 
 /** React 18 warns of a layout effect on a server. */
 const useLayoutEffect = globalThis.document ? React.useLayoutEffect : React.useEffect;
 
 function component<T extends Tag, P extends keyof Props>(tag: T): React.FC<ElementProps<T> & Pick<Props, P>> {
   function Component(props: Props & React.HTMLAttributes<HTMLElement>, ref: React.Ref<HTMLElement>) {
-    const { onMissingRoom, onOpen, onTitle, onUnread, ...values } = props;
-    const { roomKey, hideActions, voiceMessages, messageActions, filter, cards, className, hidden, lazy, ...rest } =
-      values;
+    const { onMissingRoom, onOpen, onTitle, onUnread, cards, messageFooter, roomLabel, readOnlyNotice, ...values } =
+      props;
+    const { roomKey, hideActions, voiceMessages, messageActions, filter, className, hidden, lazy, ...rest } = values;
     const element = React.useRef<HTMLElement>(null);
     React.useImperativeHandle(ref, () => element.current!, []);
 
@@ -147,20 +158,26 @@ function component<T extends Tag, P extends keyof Props>(tag: T): React.FC<Eleme
       null,
       React.createElement(tag, { tabIndex, ...rest, ...attributes, ref: element }),
       cards && React.createElement(CardPortals, { element, cards }),
+      ...Object.entries({ messageFooter, roomLabel, readOnlyNotice }).map(
+        ([name, draw]) => draw && React.createElement(AdditionPortals, { element, name, draw }),
+      ),
     );
   }
 
   return Object.assign(React.forwardRef(Component), { displayName: tag }) as React.FC<any>;
 }
 
-/** ShownCard is a card that an element shows, and its place on the page. */
-interface ShownCard extends CardProps {
+/** ShownCard is a place on the page that an element has asked React to fill. */
+interface ShownCard {
   key: number;
   card: Card;
   container: HTMLElement;
+
+  /** The arguments of the renderer, without the card. */
+  args: any[];
 }
 
-/** CardStore knows the cards that one element shows. */
+/** CardStore knows the places that one renderer fills. */
 class CardStore {
   #cards = new Map<Card, ShownCard>();
   #list?: ShownCard[];
@@ -177,8 +194,9 @@ class CardStore {
     return () => (this.#listener = undefined);
   };
 
-  /** render returns the same container after an edit, so the state stays. */
-  readonly render = (data: unknown, message: Message, card: Card) => {
+  /** render returns the same container after a change, so the state stays. */
+  readonly render = (...args: unknown[]) => {
+    const card = args.pop() as Card;
     const old = this.#cards.get(card);
     if (!old) {
       card.signal.addEventListener("abort", () => this.remove(card));
@@ -186,7 +204,7 @@ class CardStore {
     }
 
     const { key, container } = old ?? { key: this.#lastKey, container: document.createElement("div") };
-    this.#cards.set(card, { key, container, card, data, message });
+    this.#cards.set(card, { key, container, card, args });
     this.#changed();
     return container;
   };
@@ -201,8 +219,10 @@ class CardStore {
   }
 }
 
+type ElementRef = React.RefObject<HTMLElement | null>;
+
 /** CardPortals draws the cards of an element into their containers. */
-function CardPortals({ element, cards }: { element: React.RefObject<HTMLElement | null>; cards: Cards }) {
+function CardPortals({ element, cards }: { element: ElementRef; cards: Cards }) {
   const [store] = React.useState(() => new CardStore());
   const types = Object.keys(cards);
   useLayoutEffect(() => {
@@ -211,30 +231,67 @@ function CardPortals({ element, cards }: { element: React.RefObject<HTMLElement 
   }, [JSON.stringify(types)]);
 
   return React.useSyncExternalStore(store.subscribe, store.list, store.list)
-    .filter(({ message }) => types.includes(message.type))
-    .map((shown) => {
-      const boundary = React.createElement(CardBoundary, { store, shown, type: cards[shown.message.type] });
-      return createPortal(boundary, shown.container, shown.key);
-    });
+    .filter(({ args: [, message] }) => types.includes(message.type))
+    .map((shown) => renderPortal({ store, shown, Content: CardContent, draw: cards[shown.args[1].type] }));
 }
 
-/** CardBoundary keeps a card that throws or waits from hiding the page. */
-class CardBoundary extends React.PureComponent<{ store: CardStore; shown: ShownCard; type: Cards[string] }> {
+function CardContent({ shown, draw }: PortalProps) {
+  const [data, message] = shown.args;
+  return React.createElement(React.Suspense, { fallback: message.text }, React.createElement(draw, { data, message }));
+}
+
+/** AdditionPortals draws the results of a prop such as messageFooter. */
+function AdditionPortals({ element, name, draw }: { element: ElementRef; name: string; draw: unknown }) {
+  const [store] = React.useState(() => new CardStore());
+  useLayoutEffect(() => {
+    const target = Object.assign(element.current!, { [name]: store.render });
+    return () => void Object.assign(target, { [name]: undefined });
+  }, []);
+
+  return React.useSyncExternalStore(store.subscribe, store.list, store.list).map((shown) =>
+    renderPortal({ store, shown, Content: AdditionContent, draw }),
+  );
+}
+
+/** An empty addition takes no space, and does not replace the message field. */
+function AdditionContent({ shown, draw }: PortalProps) {
+  useLayoutEffect(() => {
+    const { card, container } = shown;
+    const report = () => card.show(container.hasChildNodes() && container);
+    const observer = new MutationObserver(report);
+    observer.observe(container, { childList: true });
+    report();
+    return () => observer.disconnect();
+  }, [shown]);
+  return React.createElement(React.Suspense, null, draw(...shown.args));
+}
+
+interface PortalProps {
+  store: CardStore;
+  shown: ShownCard;
+  Content: React.FC<PortalProps>;
+
+  /** The component or the function of the application. */
+  draw: any;
+}
+
+const renderPortal = (props: PortalProps) =>
+  createPortal(React.createElement(Boundary, props), props.shown.container, props.shown.key);
+
+/** Boundary keeps content that throws from hiding the page. */
+class Boundary extends React.PureComponent<PortalProps> {
   state = { hasFailed: false };
 
   static getDerivedStateFromError = () => ({ hasFailed: true });
 
   componentDidCatch(error: unknown) {
     const { store, shown } = this.props;
-    store.remove(shown.card); // an edit of the message creates the card again
+    store.remove(shown.card); // the next change creates the content again
     shown.card.fail(error);
   }
 
   render() {
-    if (this.state.hasFailed) return null;
-    const { data, message } = this.props.shown;
-    const card = React.createElement(this.props.type, { data, message });
-    return React.createElement(React.Suspense, { fallback: message.text }, card);
+    return this.state.hasFailed ? null : React.createElement(this.props.Content, this.props);
   }
 }
 

@@ -10,7 +10,9 @@ import type { MissingRoomDetail } from "./elements/chatroom.ts";
 import type { OpenDetail } from "./rooms/roomlist.ts";
 import "./elements/alerts.ts";
 
-export { registerCard, type Card, type CardRenderer } from "./message/cards.ts";
+export type { MessageRenderer, RoomRenderer } from "./message/addition.ts";
+export type { Card } from "./message/box.ts";
+export { registerCard, type CardRenderer } from "./message/cards.ts";
 export { ChatAdmin, type SectionDetail } from "./elements/chatadmin.ts";
 export { ChatApp, type TitleDetail } from "./elements/chatapp.ts";
 export { ChatPopup } from "./elements/chatpopup.ts";

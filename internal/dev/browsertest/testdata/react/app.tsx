@@ -14,6 +14,14 @@ function Poll({ data }: CardProps<{ question: string }>) {
   return <button onClick={() => setVotes(votes + 1)}>{data.question} {votes} votes</button>;
 }
 
+function Rating({ text }: { text: string }) {
+  const [stars, setStars] = useState(0);
+  if (text === "a broken poll") throw new Error("expected");
+  return <button onClick={() => setStars(stars + 1)}>{stars} stars for {text}</button>;
+}
+
+const Closed = ({ reason }: { reason: string }) => (reason ? <p>closed: {reason}</p> : null);
+
 export function App({ firstKey }: { firstKey: string }) {
   const [key, setKey] = useState(firstKey);
   const [unread, setUnread] = useState(0);
@@ -23,8 +31,18 @@ export function App({ firstKey }: { firstKey: string }) {
     <CountCards value={(n) => setCards((old) => old + n)}>
       <b id="titles">{titles?.join()}</b> <b id="unread">{unread}</b> <b id="cards">{cards}</b>
       <ChatUnread onUnread={({ count }) => setUnread(count)} /> <chat-unread room="none" />
-      <ChatRoom roomKey={key} cards={{ poll: Poll }} />
-      <ChatRoomList style={{ height: 200 }} filter={(room) => room.key !== key} onOpen={({ key }) => setKey(key)} />
+      <ChatRoom
+        roomKey={key}
+        cards={{ poll: Poll }}
+        messageFooter={(message) => <Rating text={message.text} />}
+        readOnlyNotice={(room) => <Closed reason={room.data} />}
+      />
+      <ChatRoomList
+        style={{ height: 200 }}
+        filter={(room) => room.key !== key}
+        roomLabel={(room) => `${room.displayName} with ${cards} cards`}
+        onOpen={({ key }) => setKey(key)}
+      />
     </CountCards>
   );
 }

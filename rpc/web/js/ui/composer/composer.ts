@@ -3,6 +3,7 @@ import { html, nothing, type PropertyValues } from "lit";
 import { keyed } from "lit/directives/keyed.js";
 import { live } from "lit/directives/live.js";
 import { mayEdit, offers, type ComposerElement } from "../message/actions.ts";
+import { renderAddition } from "../message/addition.ts";
 import { composerStyles } from "./composerstyles.ts";
 import { ask } from "../widgets/dialog.ts";
 import { draftOf, type Draft, type Typed } from "./drafts.ts";
@@ -101,6 +102,22 @@ export class Composer extends ChatElement implements ComposerElement {
     });
   }
 
+  /** insertText types a text of the page, unless that is for another room. */
+  insertText(text: string, room?: string): boolean {
+    this.performUpdate();
+    const isMeant = !room || room === this.key || room === session.mirror.get(this.key)?.room.key;
+    const isShown = this.#field?.checkVisibility({ visibilityProperty: true });
+    if (!isMeant || !isShown || this.#field.disabled || recordings.has(this.#draft)) return false;
+
+    // Chromium would undo the text together with what the user has typed before.
+    const { selectionStart, selectionEnd } = this.#field;
+    getSelection()?.removeAllRanges();
+    this.#field.blur();
+    this.#field.setSelectionRange(selectionStart, selectionEnd);
+    if (text) this.#insert(text);
+    return true;
+  }
+
   focus() {
     void this.updateComplete.then(() => this.#entry?.focus({ preventScroll: true }));
   }
@@ -188,10 +205,10 @@ export class Composer extends ChatElement implements ComposerElement {
     if ((this.host as VoiceHost).voiceMessages) loadRecording().catch(() => {});
   }
 
-  /** The field of another conversation takes over the focus. */
+  /** The field takes over the focus from that of another room, or from a notice. */
   protected update(changed: PropertyValues) {
-    const old = this.#field;
-    const hadFocus = old && old === (this.getRootNode() as ShadowRoot).activeElement;
+    const old = this.querySelector("chat-addition:focus-within") ?? this.#field;
+    const hadFocus = old && (old === (this.getRootNode() as ShadowRoot).activeElement || old !== this.#field);
     super.update(changed);
     if (hadFocus && !old.isConnected) this.#field.focus({ preventScroll: true });
   }
@@ -222,7 +239,8 @@ export class Composer extends ChatElement implements ComposerElement {
       ${this.#suggestions?.render((s) => this.#complete(s))}
       <div class="notice" role="alert">${this.#renderNotice(rejection)}</div>
       ${rejection || this.key.includes("/") ? nothing : html`<slot name="composer"></slot>`}
-      <form part="composer" @submit=${submit}>
+      ${rejection ? keyed(this.key, renderAddition(this, "readOnlyNotice", parentRoom(this.key))) : nothing}
+      <form part="composer" class=${text || draft.uploads.length ? nothing : "blank"} @submit=${submit}>
         ${this.#renderSubject()} ${draft.edit ? nothing : renderUploads(draft.uploads, (u) => this.#remove(u))}
         ${draft.edit ? nothing : renderOriginalChoice(draft.uploads, () => draft.change({}))}
         <div class="line">
@@ -473,7 +491,9 @@ export class Composer extends ChatElement implements ComposerElement {
   #insert(text: string) {
     const field = this.#field;
     field.focus();
-    const isInserted = document.execCommand("insertText", false, text);
+    // Behind a modal dialog, the command would type into a field of that dialog.
+    const hasFocus = field === (this.getRootNode() as ShadowRoot).activeElement;
+    const isInserted = hasFocus && document.execCommand("insertText", false, text);
     if (!isInserted) field.setRangeText(text, field.selectionStart, field.selectionEnd, "end");
     this.#onInput();
   }

@@ -28,6 +28,10 @@ export const composerStyles = css`
     border-color: var(--line);
     background: var(--side);
   }
+  /* The page's notice replaces the field, unless that still has a draft. */
+  chat-composer > chat-addition:has(slot) + form.blank {
+    display: none;
+  }
   chat-composer > slot {
     display: flex;
     flex: none;

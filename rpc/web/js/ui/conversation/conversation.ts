@@ -148,11 +148,20 @@ export class Conversation extends ChatElement {
 
   #lookup?: Lookup;
 
+  /** The pane that the user has turned to last. */
+  #usedPane?: Element;
+
   constructor() {
     super();
+    for (const type of ["pointerdown", "focusin"]) this.addEventListener(type, (e) => this.#notePane(e));
     this.addEventListener("panel", () => this.classList.toggle("with-panel", !!this.#panel?.content));
     this.addEventListener("navigate", (e) => this.#follow((e as CustomEvent<Place>).detail));
     new Back(this, () => this.#findLevel());
+  }
+
+  #notePane(e: Event) {
+    const path = e.composedPath() as Element[];
+    this.#usedPane = path[path.indexOf(this) - 1];
   }
 
   #findLevel(): Level | undefined {
@@ -188,6 +197,13 @@ export class Conversation extends ChatElement {
     // On a phone, the keyboard would cover the messages.
     if (pane && !isTouch() && maySend(this.#threadKey || this.#roomKey)) composerOf(pane)?.focus();
     else pane?.querySelector<HTMLElement>(".scroll")?.focus({ preventScroll: true });
+  }
+
+  /** insertText prefers the pane that the user has used last, and then the thread. */
+  insertText(text: string, room?: string): boolean {
+    this.performUpdate();
+    const panes = [this.#usedPane, this.#pane, this.querySelector(".pane.room")];
+    return panes.some((pane) => pane?.isConnected && composerOf(pane)?.insertText(text, room));
   }
 
   /**

@@ -7,6 +7,7 @@ import {
   type MirroredRoom,
 } from "chat-client";
 import { css, html, type PropertyValues } from "lit";
+import { rendererProperty, type RoomRenderer } from "../message/addition.ts";
 import { announce } from "../message/announcer.ts";
 import { roomOf, type Conversation } from "../conversation/conversation.ts";
 import { onDemand } from "../widgets/dialog.ts";
@@ -49,7 +50,7 @@ export interface TitleDetail {
  * "chat-open" and "chat-title", so that the page can do that.
  */
 export class ChatApp extends ConversationElement {
-  static properties = { room: {}, filter: filterProperty };
+  static properties = { room: {}, filter: filterProperty, roomLabel: rendererProperty };
 
   /**
    * The open conversation; see OpenDetail.room. If none is set at the start, a
@@ -59,6 +60,9 @@ export class ChatApp extends ConversationElement {
 
   /** filter chooses the conversations that the list shows. */
   declare filter?: RoomFilter;
+
+  /** roomLabel returns what the list adds to the row of a room, such as a status. */
+  declare roomLabel?: RoomRenderer;
 
   /** menuItems returns further items whenever the user opens the menu. */
   declare menuItems?: () => MenuItems;

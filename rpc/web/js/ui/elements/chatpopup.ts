@@ -4,6 +4,7 @@ import type { Conversation } from "../conversation/conversation.ts";
 import { define, type Place } from "../core/element.ts";
 import { icon } from "../core/icons.ts";
 import { t } from "../core/locale.ts";
+import { rendererProperty, type RoomRenderer } from "../message/addition.ts";
 import { session } from "../core/session.ts";
 import { filterProperty, type RoomFilter } from "../rooms/filter.ts";
 import { fireOpen, type RoomList } from "../rooms/roomlist.ts";
@@ -154,6 +155,7 @@ export class ChatPopup extends ChatRoom {
     open: { attribute: false },
     lazy: { type: Boolean },
     filter: filterProperty,
+    roomLabel: rendererProperty,
   };
 
   /** Whether the window is open. The page can set it, too. */
@@ -167,6 +169,9 @@ export class ChatPopup extends ChatRoom {
 
   /** filter chooses the conversations that the list shows. */
   declare filter?: RoomFilter;
+
+  /** roomLabel returns what the list adds to the row of a room, such as a status. */
+  declare roomLabel?: RoomRenderer;
 
   static styles = [...ChatRoom.styles, badgeStyles, styles];
 

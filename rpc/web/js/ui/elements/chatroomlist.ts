@@ -1,6 +1,7 @@
 import { css, html } from "lit";
 import type { ChatRoom } from "./chatroom.ts";
 import { define, PublicElement, type Place } from "../core/element.ts";
+import { rendererProperty, type RoomRenderer } from "../message/addition.ts";
 import { noticeStyles, renderClosed } from "../widgets/notice.ts";
 import "../widgets/panel.ts";
 import { showPending } from "../widgets/pending.ts";
@@ -14,7 +15,7 @@ import { theme } from "../core/theme.ts";
  * conversations of the user. It fires "chat-open" when the user chooses one.
  */
 export class ChatRoomList extends PublicElement {
-  static properties = { for: {}, room: {}, filter: filterProperty };
+  static properties = { for: {}, room: {}, filter: filterProperty, roomLabel: rendererProperty };
 
   /** The id of a <chat-room>, which then shows the chosen conversation. */
   declare for?: string;
@@ -24,6 +25,9 @@ export class ChatRoomList extends PublicElement {
 
   /** filter chooses the conversations that the list shows. */
   declare filter?: RoomFilter;
+
+  /** roomLabel returns what the list adds to the row of a room, such as a status. */
+  declare roomLabel?: RoomRenderer;
 
   static styles = [
     theme,

@@ -4,6 +4,7 @@ import { PublicElement } from "../core/element.ts";
 import { pressedTab } from "../core/input.ts";
 import { session } from "../core/session.ts";
 import type { ActionSource, MessageActions } from "../message/actions.ts";
+import { rendererProperty, type MessageRenderer, type RoomRenderer } from "../message/addition.ts";
 
 /**
  * ConversationElement is a public element that shows messages. A child with
@@ -14,6 +15,8 @@ export abstract class ConversationElement extends PublicElement implements Actio
     layout: {},
     hideActions: { attribute: "hide-actions" },
     voiceMessages: { attribute: "voice-messages", type: Boolean },
+    messageFooter: rendererProperty,
+    readOnlyNotice: rendererProperty,
   };
 
   /**
@@ -33,6 +36,15 @@ export abstract class ConversationElement extends PublicElement implements Actio
    * message. If it throws, the menu has only the built-in actions.
    */
   declare messageActions?: MessageActions;
+
+  /** messageFooter returns what appears below a message, such as a translation. */
+  declare messageFooter?: MessageRenderer;
+
+  /**
+   * readOnlyNotice returns what replaces the message field while the user may
+   * not send. If it returns nothing, the disabled field gives the reason.
+   */
+  declare readOnlyNotice?: RoomRenderer;
 
   /** The part that holds the focus until the field is there. */
   #holder?: Element | null;
@@ -57,6 +69,19 @@ export abstract class ConversationElement extends PublicElement implements Actio
     const isDone = pressedTab || focused?.matches("chat-composer textarea");
     this.#holder = isDone ? undefined : focused;
     this.requestUpdate();
+  }
+
+  /**
+   * insertText types a text at the cursor of the message field, where the user
+   * can edit or undo it. It returns false if no field is shown, or if the user may
+   * not send.
+   *
+   * A model's draft can arrive after the user has left its conversation. With
+   * room, which is an ID, a key or "ID/SEQ", it goes only into that field.
+   */
+  insertText(text: string, room?: string): boolean {
+    if (this.isConnected) this.performUpdate(); // the page may just have chosen another room
+    return !!this.shadowRoot?.querySelector<Conversation>("chat-conversation")?.insertText(text, room);
   }
 
   get #holdsFocus(): boolean {

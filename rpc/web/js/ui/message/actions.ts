@@ -119,6 +119,7 @@ export function listOwnActions(from: Node, m: Message, room: Room): MenuItem[] {
 
 /** ComposerElement has the methods of <chat-composer> that others call. */
 export interface ComposerElement extends HTMLElement {
+  insertText(text: string, room?: string): boolean;
   reply(m: Message): void;
   edit(m: Message): void;
   takeBack(outgoing: OutgoingMessage, keepsFiles: boolean): void;

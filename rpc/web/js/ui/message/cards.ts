@@ -1,7 +1,8 @@
 import type { Message } from "chat-client";
-import { css, html, nothing, render } from "lit";
+import { css, html, nothing } from "lit";
 import { guard } from "lit/directives/guard.js";
 import { isOpen } from "./answer.ts";
+import { Box, type Card } from "./box.ts";
 import { ChatElement, define } from "../core/element.ts";
 import { icon } from "../core/icons.ts";
 import { t } from "../core/locale.ts";
@@ -17,15 +18,6 @@ import { session } from "../core/session.ts";
  * or returns nothing, the message shows its text.
  */
 export type CardRenderer<Data = any> = (data: Data, message: Message, card: Card) => unknown;
-
-/** Card is one card on the page. It stays the same across edits. */
-export interface Card {
-  /** The signal aborts when the card leaves the page. */
-  readonly signal: AbortSignal;
-
-  /** fail shows the text of the message, after an error that came later. */
-  fail(error: unknown): void;
-}
 
 const everywhere = {};
 const renderers = new WeakMap<object, Map<string, CardRenderer>>();
@@ -49,74 +41,6 @@ export function registerCard<Data = any>(type: string, renderer: CardRenderer<Da
     types.delete(type);
     session.notify();
   };
-}
-
-/** SlottedCard keeps the result of a renderer among the children of the host. */
-class SlottedCard implements Card {
-  // A page may restore HTML with the cards of an earlier visit, as htmx does.
-  readonly slot = `card-${Math.random()}`;
-  isShown = false;
-
-  readonly #element = Object.assign(document.createElement("div"), { slot: this.slot });
-  readonly #closed = new AbortController();
-  readonly signal = this.#closed.signal;
-  #message?: Message;
-
-  constructor(
-    readonly renderer: CardRenderer,
-    readonly host: Element,
-    readonly onChange: () => void,
-  ) {}
-
-  update(m: Message) {
-    const old = this.#message;
-    const isUnchanged =
-      old && old.roomId === m.roomId && old.seq === m.seq && old.data === m.data && old.text === m.text;
-    if (isUnchanged) return;
-    this.#message = m;
-
-    const show = (result: unknown) => {
-      if (this.#message === m) this.#show(result);
-    };
-    const fail = (err: unknown) => {
-      if (this.#message === m) this.fail(err);
-    };
-
-    try {
-      const result = this.renderer(parseData(m.data), m, this);
-      if (result instanceof Promise) result.then(show).catch(fail);
-      else show(result);
-    } catch (err) {
-      fail(err);
-    }
-  }
-
-  readonly fail = (err: unknown) => {
-    console.error(`chat: the renderer for the type "${this.#message?.type}" has failed:`, err);
-    this.#show(undefined);
-  };
-
-  /** restore returns a card that the page has removed from the host. */
-  restore() {
-    if (this.isShown && this.#element.parentNode !== this.host) this.host.append(this.#element);
-  }
-
-  close() {
-    this.#show(undefined);
-    this.#closed.abort();
-  }
-
-  #show(result: unknown) {
-    if (this.signal.aborted) return;
-
-    const isShown = result !== undefined && result !== null && result !== "" && result !== false;
-    if (!isShown) this.#element.remove();
-    else if (!this.#element.parentNode) this.host.append(this.#element);
-    render(isShown ? result : nothing, this.#element);
-
-    this.isShown = isShown;
-    this.onChange();
-  }
 }
 
 function parseData(data: string): unknown {
@@ -196,7 +120,7 @@ class Content extends ChatElement {
   declare private isLong: boolean;
   declare private isUnfolded: boolean;
 
-  #card?: SlottedCard;
+  #card?: Box;
   #text?: Rendered;
   #measured: Element | null = null;
 
@@ -217,12 +141,14 @@ class Content extends ChatElement {
   }
 
   protected willUpdate() {
+    const m = this.message;
     const renderer = this.#findRenderer();
     if (renderer !== this.#card?.renderer) {
       this.#card?.close();
-      this.#card = renderer && new SlottedCard(renderer, this.host, () => this.requestUpdate());
+      const redraw = () => this.requestUpdate();
+      this.#card = renderer && new Box(`the renderer for the type "${m.type}"`, renderer, this.host, redraw);
     }
-    this.#card?.update(this.message);
+    this.#card?.update([m.roomId, m.seq, m.data, m.text], () => [parseData(m.data), m]);
 
     // The reader follows a growing text, and may still be reading at its end.
     if (isOpen(this.message)) this.isUnfolded = true;

@@ -2,6 +2,7 @@ import { threadKey, timestampDate, type Message, type MirroredMessage, type Outg
 import { css, html, nothing } from "lit";
 import { guard } from "lit/directives/guard.js";
 import { composerOf, nameReactors, renderActions, toggleReaction } from "./actions.ts";
+import { renderAddition, rendererOf } from "./addition.ts";
 import { describeProgress, isOpen, renderChoices, renderProgress } from "./answer.ts";
 import "../media/attachments.ts";
 import "./cards.ts";
@@ -12,7 +13,7 @@ import { icon } from "../core/icons.ts";
 import { formatDate, formatDayAndTime, formatNumber, formatTime, formatUnread, locale, t } from "../core/locale.ts";
 import { plainText } from "./markdown.ts";
 import { nameText, presenceState, renderAvatar, renderName } from "../core/person.ts";
-import { maySend } from "../core/room.ts";
+import { maySend, parentRoom } from "../core/room.ts";
 import type { Row } from "./rows.ts";
 import { session } from "../core/session.ts";
 
@@ -309,8 +310,13 @@ export function renderRow(row: Row, list: Node & { key: string }, isActive: bool
   const unreadReplies = (m.threadId && mirror.get(m.threadId)?.room.unread) || 0n;
   const mayAnswer = (isOpen(m) || !!row.offersChoices) && maySend(row.isRoot ? m.roomId : key);
 
+  // A translation of a growing answer would begin again with each word.
+  const isFinal = !row.outgoing && !m.deleteTime && !isOpen(m);
+  const footerRoom = isFinal && rendererOf(list, "messageFooter") ? parentRoom(key) : undefined;
+
   const inputs = [
     m,
+    footerRoom?.data,
     mayAnswer,
     row.outgoing,
     row.isLate,
@@ -352,6 +358,7 @@ export function renderRow(row: Row, list: Node & { key: string }, isActive: bool
         row.startsGroup ? renderHead(row) : time,
         row.showsQuote ? renderQuote(row, key) : nothing,
         renderBody(m),
+        renderAddition(list, "messageFooter", footerRoom, m),
         renderProgress(m, mayAnswer),
         mayAnswer && !isOpen(m) ? renderChoices(m, key) : nothing,
         renderMarks(m),
@@ -408,9 +415,10 @@ function renderBody(m: MirroredMessage) {
   }</div>`;
 }
 
-function renderMarks({ revision, pinTime, deleteTime }: Message) {
-  if (deleteTime || (!revision && !pinTime)) return nothing;
-  return html`<p class="marks">${revision ? html`<span class="edited">${t("edited")}</span> ` : nothing}${
+function renderMarks({ revision, type, pinTime, deleteTime }: Message) {
+  const isEdited = revision && !type; // the update of a card is a new status
+  if (deleteTime || (!isEdited && !pinTime)) return nothing;
+  return html`<p class="marks">${isEdited ? html`<span class="edited">${t("edited")}</span> ` : nothing}${
     pinTime ? html`${icon("pin")}<span class="pinned">${t("pinned")}</span>` : nothing
   }</p>`;
 }

@@ -1,5 +1,7 @@
 import { MemberRole, reason, RoomKind, type Account, type Room } from "chat-client";
 import { css, html, nothing, type PropertyValues } from "lit";
+import { keyed } from "lit/directives/keyed.js";
+import { renderAddition } from "../message/addition.ts";
 import { ask } from "../widgets/dialog.ts";
 import { hasDirectory, ignoreRejection } from "../core/directory.ts";
 import { ChatElement, define, navigate } from "../core/element.ts";
@@ -239,7 +241,11 @@ export class Finder extends ChatElement {
   }
 
   #renderOwn(room: Room) {
-    return this.#renderResult(renderSign(room), renderTitle(room), async () => ({ room }));
+    const label = renderAddition(this, "roomLabel", room);
+    return keyed(
+      room.id,
+      this.#renderResult(renderSign(room), renderTitle(room), async () => ({ room }), label),
+    );
   }
 
   #renderResult(sign: unknown, label: unknown, enter: () => Promise<{ room?: Room }>, tag: unknown = nothing) {

@@ -13,11 +13,12 @@ import type { Finder } from "./finder.ts";
 import { icon, iconButton } from "../core/icons.ts";
 import { formatDate, formatTime, formatUnread, locale, t } from "../core/locale.ts";
 import { openMenu } from "../widgets/menu.ts";
+import { renderAddition, rendererOf } from "../message/addition.ts";
 import { summarize } from "../message/message.ts";
 import { declineInvitation, renderWaiting } from "../widgets/notice.ts";
 import { isGuest, isolate, listNames, nameText, presenceState, previewName, watchPeople } from "../core/person.ts";
 import { showProgress } from "../widgets/progress.ts";
-import { isDirect, may, partnerOf, renderSign, renderTitle, title } from "../core/room.ts";
+import { isDirect, may, parentRoom, partnerOf, renderSign, renderTitle, title } from "../core/room.ts";
 import { operation, retryDelay, session, sleep } from "../core/session.ts";
 import { previewDraft, renderUnsent } from "./unsent.ts";
 
@@ -475,8 +476,9 @@ export class RoomList extends ChatElement {
     const today = new Date().toDateString();
     const draft = isOpen ? "" : previewDraft(r.key);
     const inputs = [r, draft, isOpen, isTabStop, muted, mirror.presence(partner), locale.strings, today, ...people];
+    const labeled = rendererOf(this, "roomLabel") && parentRoom(r.key);
 
-    return guard(inputs, () => {
+    return guard([...inputs, labeled], () => {
       const isUnread = room.notificationSettings?.markedUnread || (room.unread > 0 && !muted);
       const presence = presenceState(partner);
       const label = room.threadRoot
@@ -498,6 +500,7 @@ export class RoomList extends ChatElement {
           <span class="line">
             <span class="preview ellipsis" part="preview">${preview}</span>${renderCount(room, muted)}
           </span>
+          ${renderAddition(this, "roomLabel", labeled)}
         </span>
       </button></li>`;
     });
@@ -518,6 +521,7 @@ export class RoomList extends ChatElement {
       <div class="entry">${renderSign(room)}
         <span class="lines">
           <span class="label line">${renderTitle(room)}</span><span class="preview ellipsis">${inviter}</span>
+          ${renderAddition(this, "roomLabel", room)}
         </span>
       </div>
       <div class="answers" role="group" aria-label=${title(room)}>
