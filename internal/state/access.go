@@ -95,6 +95,7 @@ func (t *tx) putMember(a *access) {
 		t.putMemberRecord(t.newFollowerKey(a.account, a.room), a.member)
 	} else {
 		t.putMemberRecord(t.newMemberKey(a.account, a.room), a.member)
+		t.releaseRead(a)
 	}
 }
 

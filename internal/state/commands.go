@@ -264,7 +264,10 @@ var commandKinds, kindsByPayload = byKind(
 	newKind((*tx).importMessages, commandKind{
 		hostOnly: true,
 		addsData: true,
-		fields:   map[protoreflect.FullName]uint32{"raftchat.fsm.v1.ImportMessages.Details.hides_audience": 3},
+		fields: map[protoreflect.FullName]uint32{
+			"raftchat.fsm.v1.ImportMessages.Details.hides_audience": 3,
+			"raftchat.fsm.v1.ImportMessages.Details.archived":       3,
+		},
 	}),
 	newKind((*tx).adminReleaseName, commandKind{admin: true}),
 	newKind((*tx).adminSetRole, commandKind{admin: true}),
@@ -272,7 +275,12 @@ var commandKinds, kindsByPayload = byKind(
 	newKind((*tx).adminDeleteMessages, commandKind{admin: true}),
 	newKind((*tx).adminResolveReport, commandKind{admin: true}),
 	newKind((*tx).adminUpdateSettings, commandKind{admin: true}),
-	newKind((*tx).ensureRoom, commandKind{hostOnly: true, addsData: true, scans: true}),
+	newKind((*tx).ensureRoom, commandKind{
+		hostOnly: true,
+		addsData: true,
+		scans:    true,
+		fields:   map[protoreflect.FullName]uint32{"raftchat.fsm.v1.EnsureRoom.archived": 3},
+	}),
 	newKind((*tx).removeMembers, commandKind{hostOnly: true, scans: true}),
 	newKind((*tx).postMessage, commandKind{hostOnly: true, addsData: true}),
 	newKind((*tx).updatePost, commandKind{hostOnly: true, addsData: true}),

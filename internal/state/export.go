@@ -180,6 +180,7 @@ func (e *roomExport) add(record any, bytes int) {
 
 func (e *roomExport) addRoom() (isDone bool) {
 	r := ExportedRoom{Room: newRoom(e.id, e.rec, e.details(e.id)), SourceID: e.exportID(e.id)}
+	r.Archived = e.rec.ArchivedForAll
 	if e.rec.Kind == DirectRoom {
 		opener := e.rec.Pair[0]
 		r.Direct = []string{e.name(opener), e.name(directPeer(e.rec, opener))}

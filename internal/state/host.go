@@ -51,11 +51,19 @@ func (t *tx) ensureRoom(c *EnsureRoom) *Result {
 			return r
 		}
 	}
+
+	// An archived room has no events, so the members learn the details first.
 	t.updateKeyedRoom(room, rec, c)
+	if c.Archived != nil && checkArchivable(rec, c) == nil {
+		t.archiveForAll(room, rec, *c.Archived)
+	}
 	for _, account := range members {
 		if r := t.ensureMember(room, rec, account, c.Unread); r != nil {
 			return r
 		}
+	}
+	if r := checkArchivable(rec, c); r != nil {
+		return r
 	}
 
 	if r := t.orderEnsureRoom(room, c); r != nil {
@@ -82,6 +90,14 @@ func checkEnsureRoom(c *EnsureRoom) *Result {
 		Data:        c.GetData(),
 	}
 	return cmp.Or(checkDetails(details), checkRules(c.Rules))
+}
+
+func checkArchivable(rec *fsmpb.Room, c *EnsureRoom) (rejection *Result) {
+	if c.GetArchived() && rec.Members > MaxArchiveMembers {
+		return limitReached("a room with more than %d members cannot be archived; omit archived, or remove members",
+			MaxArchiveMembers)
+	}
+	return nil
 }
 
 // findMembers returns the accounts of the members.
@@ -361,5 +377,7 @@ func (v *View) HostRoom(room uint64) (Room, error) {
 	if rec == nil {
 		return Room{}, cmp.Or(v.err, chaterr.ErrNoSuchRoom)
 	}
-	return newRoom(room, rec, v.details(room)), v.err
+	r := newRoom(room, rec, v.details(room))
+	r.Archived = rec.ArchivedForAll
+	return r, v.err
 }

@@ -289,6 +289,7 @@ func (im *importer) describeRoom(c *ImportedDetails) (rejection *Result) {
 	details.AvatarFromHost = c.AvatarFromHost
 	details.Data = c.Data
 	room.rec.HadAudience = c.HidesAudience
+	room.rec.ArchivedForAll = c.Archived
 	switch {
 	case c.Rules == nil:
 	case room.rec.Keyed:

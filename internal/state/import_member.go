@@ -128,9 +128,13 @@ func (im *importer) restoreMarker(room *conversation, account uint64, m *fsmpb.M
 	m.Settings = c.Settings
 	im.putMemberRecord(memberKey(account, room.id), m)
 
-	if c.Archived && !m.Archived && room.rec.Members <= MaxArchiveMembers {
+	switch {
+	case c.Archived && !m.Archived && room.rec.Members <= MaxArchiveMembers:
 		im.unlistActive(account, room.id)
 		im.setArchived(room.id, room.rec, account, m, true)
+		im.put(roomKey(room.id), room.rec)
+	case !c.Archived && m.Archived && room.rec.ArchivedForAll:
+		im.restore(room.id, room.rec, account, m)
 		im.put(roomKey(room.id), room.rec)
 	}
 }

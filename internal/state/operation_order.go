@@ -43,9 +43,9 @@ func (t *tx) newestTime(storedMS int64) int64 {
 // orderEnsureRoom rejects a late command that would undo a newer one, and
 // otherwise records the time of the command. It runs after all other writes.
 //
-// Two calls need an order only if one of them has RemoveOthers. Other calls only
-// add members, which works in any order, and the last one to arrive sets the
-// details.
+// Two calls need an order only if one of them has RemoveOthers, or if both have
+// Archived. Other calls only add members, which works in any order, and the last
+// one to arrive sets the details.
 func (t *tx) orderEnsureRoom(room uint64, c *EnsureRoom) (rejection *Result) {
 	if t.operationTimeMS == 0 {
 		return nil
@@ -56,6 +56,9 @@ func (t *tx) orderEnsureRoom(room uint64, c *EnsureRoom) (rejection *Result) {
 	if c.RemoveOthers {
 		newest = details.EnsureTimeMs
 	}
+	if c.Archived != nil {
+		newest = max(newest, details.ArchiveTimeMs)
+	}
 	if t.isOvertaken(newest) && len(t.changes) > 0 {
 		return overtaken("room")
 	}
@@ -63,6 +66,9 @@ func (t *tx) orderEnsureRoom(room uint64, c *EnsureRoom) (rejection *Result) {
 	details.EnsureTimeMs = t.newestTime(details.EnsureTimeMs)
 	if c.RemoveOthers {
 		details.RemoveOthersTimeMs = t.newestTime(details.RemoveOthersTimeMs)
+	}
+	if c.Archived != nil {
+		details.ArchiveTimeMs = t.newestTime(details.ArchiveTimeMs)
 	}
 	t.put(detailsKey(room), details)
 	return nil

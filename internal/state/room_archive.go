@@ -13,10 +13,6 @@ import (
 // a limit. The ActiveRooms record lists them, and all other memberships are
 // archived. ROOMS.md has the rules.
 
-// maxArchiveCandidates is the number of rooms among which a command chooses the
-// one that it archives.
-const maxArchiveCandidates = 8
-
 // testRoomLimit replaces MaxActiveRooms unless it is 0.
 var testRoomLimit atomic.Int32
 
@@ -50,6 +46,41 @@ func (t *tx) archiveRoom(c *ArchiveRoom) *Result {
 	return &Result{Room: c.Room}
 }
 
+// archiveForAll archives a room for all its members, or makes it active for all.
+// The caller limits the number of members.
+func (t *tx) archiveForAll(room uint64, rec *fsmpb.Room, archived bool) {
+	changes := rec.ArchivedForAll != archived
+	rec.ArchivedForAll = archived
+
+	accounts := slices.Clone(rec.Archived)
+	if archived {
+		accounts = t.lastNumbers(rosterPrefix(room))
+	}
+	for _, account := range accounts {
+		m := t.member(account, room)
+		switch {
+		case m == nil, m.Left, m.Archived == archived, t.activeAccount(account) == nil:
+			continue
+		case archived:
+			t.unlistActive(account, room)
+			t.setArchived(room, rec, account, m, true)
+		default:
+			t.restore(room, rec, account, m)
+		}
+		changes = true
+	}
+
+	if changes {
+		t.put(roomKey(room), rec)
+	}
+}
+
+// joinsArchived reports whether a new member gets a room in the archive. rec
+// already counts the member. Users who join by themselves want to see the room.
+func (t *tx) joinsArchived(rec *fsmpb.Room, account uint64) bool {
+	return rec.ArchivedForAll && rec.Members <= MaxArchiveMembers && account != t.account
+}
+
 // restoreAll makes a room active for its archived members, because a message
 // needs their attention. a is the access of the actor to this room or to one of
 // its threads. The caller emits the event of the message afterwards, so that
@@ -58,10 +89,11 @@ func (t *tx) archiveRoom(c *ArchiveRoom) *Result {
 func (t *tx) restoreAll(a *access) {
 	rec := a.parent
 	room := cmp.Or(a.rec.Parent, a.room)
-	if len(rec.Archived) == 0 {
+	if len(rec.Archived) == 0 && !rec.ArchivedForAll {
 		return
 	}
 
+	rec.ArchivedForAll = false
 	for _, account := range slices.Clone(rec.Archived) { // at most MaxArchiveMembers
 		m := a.parentMember // the caller may write its copy later
 		if account != a.account {
@@ -94,97 +126,6 @@ func (t *tx) acceptDirectRoom(room uint64, rec *fsmpb.Room, account uint64, m *f
 		t.listActive(room, rec, account, m)
 	}
 	t.put(memberKey(account, room), m)
-}
-
-// listActive adds a room to the active rooms of an account, and archives
-// another room if the list is full. It writes neither rec nor m.
-func (t *tx) listActive(room uint64, rec *fsmpb.Room, account uint64, m *fsmpb.Member) {
-	if t.activeAccount(account) == nil {
-		return
-	}
-
-	active := t.activeRooms(account)
-	list := &active.Usual
-	if m.ByStranger {
-		list = &active.ByStrangers
-	} else if rec.Members > MaxArchiveMembers && !isFull(active.Large) {
-		list = &active.Large
-	}
-
-	if isFull(*list) {
-		*list = t.shortenList(account, active, *list)
-	}
-	*list = append(*list, room)
-	t.put(activeRoomsKey(account), active)
-}
-
-// shortenList takes one of the first rooms out of a list of active, and returns
-// the list. The rooms before that one move to the end, so that the next call
-// examines others. The room is archived, unless it has become too large.
-func (t *tx) shortenList(account uint64, active *fsmpb.ActiveRooms, list []uint64) []uint64 {
-	var best *access
-	var at int
-	for i, room := range list[:min(len(list), maxArchiveCandidates)] {
-		a := &access{room: room, rec: t.room(room), member: t.member(account, room)}
-		if a.rec == nil || a.member == nil {
-			return list // t.err has the reason
-		}
-		if a.rec.Members > MaxArchiveMembers && !isFull(active.Large) {
-			active.Large = append(active.Large, room)
-			return slices.Delete(list, i, i+1)
-		}
-		if best == nil || archivesBefore(a, best) {
-			best = a
-			at = i
-		}
-	}
-
-	t.setArchived(best.room, best.rec, account, best.member, true)
-	t.put(roomKey(best.room), best.rec)
-	return append(list[at+1:], list[:at]...)
-}
-
-// archivesBefore reports whether room a is a better choice for the archive than
-// room b.
-func archivesBefore(a, b *access) bool {
-	if a.interest() != b.interest() {
-		return a.interest() < b.interest()
-	}
-	return activityTime(a.rec) < activityTime(b.rec)
-}
-
-// interest ranks the reasons to keep a room active. The room with the lowest
-// rank is archived first.
-func (a *access) interest() int {
-	switch m := a.member; {
-	case a.rec.DeleteTimeMs != 0:
-		return 0
-	case a.rec.Members > MaxArchiveMembers:
-		return 4
-	case m.Settings.GetFavorite():
-		return 3
-	case readSeq(a.rec, m) < a.rec.LastSeq, m.ReadEdit != a.rec.LastEdit, m.Settings.GetMarkedUnread():
-		return 2
-	default:
-		return 1
-	}
-}
-
-// activityTime returns the time of the last message of a room, or else that of
-// its creation.
-func activityTime(rec *fsmpb.Room) int64 {
-	return cmp.Or(rec.MessageTimeMs, rec.ImportedTimeMs, rec.CreateTimeMs)
-}
-
-// unlistActive removes a room from the active rooms of an account.
-func (t *tx) unlistActive(account, room uint64) {
-	active := t.activeRooms(account)
-	for _, list := range []*[]uint64{&active.Usual, &active.ByStrangers, &active.Large} {
-		if i := slices.Index(*list, room); i >= 0 {
-			*list = slices.Delete(*list, i, i+1)
-			t.put(activeRoomsKey(account), active)
-		}
-	}
 }
 
 // setArchived announces that a membership is archived or active, and writes its

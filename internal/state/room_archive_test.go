@@ -49,6 +49,11 @@ func (h *harness) checkArchive(v *View, account uint64) {
 	if got := slices.Sorted(slices.Values(v.activeRoomIDs(account))); !slices.Equal(got, want) {
 		h.t.Fatalf("account %d has the active rooms %v, want %v", account, active, want)
 	}
+	for _, room := range slices.Concat(active.Usual[:active.UsualKept], active.ByStrangers[:active.ByStrangersKept]) {
+		if a := (&access{rec: v.room(room), member: v.member(account, room)}); a.interest() == interestRead {
+			h.t.Fatalf("account %d keeps the read room %d: %v", account, room, active)
+		}
+	}
 	for _, list := range [][]uint64{active.Usual, active.ByStrangers, active.Large} {
 		if len(list) > 0 && isFull(list[1:]) {
 			h.t.Fatalf("account %d has too many active rooms: %v", account, active)

@@ -45,10 +45,10 @@ func (t *tx) markRead(c *MarkRead) *Result {
 // addMember makes an account a member of a room. former is the previous Member
 // record of the account, or nil. The caller checks mayJoin first.
 //
-// All earlier messages count as read, also in threads. The room is active, so
-// another room may be archived. An account that may inherit a room becomes the
-// owner of a room without one, unless that room is direct, has a key, or has a
-// hidden history.
+// All earlier messages count as read, also in threads. The room is usually
+// active, so another room may be archived. An account that may inherit a room
+// becomes the owner of a room without one, unless that room is direct, has a key,
+// or has a hidden history.
 func (t *tx) addMember(room uint64, rec *fsmpb.Room, account uint64, former *fsmpb.Member) {
 	t.addMemberAt(room, rec, account, former, rec.LastSeq, true)
 }
@@ -63,7 +63,10 @@ func (t *tx) addMemberAt(room uint64, rec *fsmpb.Room, account uint64, former *f
 	m.ByStranger = m.Direct && account != rec.Creator
 	rec.Members++
 	rec.WasLarge = rec.WasLarge || rec.Members > MaxVisibleMembers
-	t.listActive(room, rec, account, m)
+	isArchived := t.joinsArchived(rec, account)
+	if !isArchived {
+		t.listActive(room, rec, account, m)
+	}
 
 	if former != nil {
 		t.markThreadsRead(account, room)
@@ -114,6 +117,9 @@ func (t *tx) addMemberAt(room uint64, rec *fsmpb.Room, account uint64, former *f
 	}
 	if m.AppearedIndex != 0 {
 		t.set(appearedKey(room, account), nil)
+	}
+	if isArchived {
+		t.setArchived(room, rec, account, m, true)
 	}
 	t.putRoom(room, rec, p)
 }

@@ -101,6 +101,16 @@ type Room struct {
 	// whom this call adds, for example when a person takes over from a bot.
 	// They can read these messages even with [client.Rules.HideHistory].
 	Unread uint64
+
+	// Archived closes and reopens a case in a shared inbox. new(true) archives
+	// the room for all members, also for those whom you add later, and
+	// new(false) makes it active for all. Nil changes nothing.
+	//
+	// A new message makes the room active again, so post a last message first.
+	// The result of EnsureRoom and RoomByKey has [client.Room.Archived] until
+	// then. A room with more than 100 members cannot be archived. The field
+	// needs feature level 3.
+	Archived *bool
 }
 
 // EnsureRoom creates the private room with a key, or updates it and its members,
@@ -120,7 +130,8 @@ type Room struct {
 // authenticates the users, a member needs no account yet. A deleted guest whom
 // LookupUser no longer knows is an unknown member, so set RemoveOthers, or omit
 // that guest. With [Room.RemoveOthers], [client.ErrInvalid] means an empty
-// list, and [client.ErrLimit] a room that is too large.
+// list. [client.ErrLimit] means a room that is too large for RemoveOthers or for
+// Archived.
 // [client.ErrOperationTooOld] means that a newer call has overtaken this one,
 // which has changed nothing.
 func (c *Client) EnsureRoom(ctx context.Context, r Room) (client.Room, error) {
@@ -134,6 +145,7 @@ func (c *Client) EnsureRoom(ctx context.Context, r Room) (client.Room, error) {
 		Members:      r.Members,
 		RemoveOthers: r.RemoveOthers,
 		Unread:       r.Unread,
+		Archived:     r.Archived,
 	})
 	return client.RoomFromProto(resp.GetRoom()), describe("ensure room", err)
 }

@@ -237,6 +237,7 @@ func (g *Generator) hostPayload() proto.Message {
 	switch n := g.IntN(14); {
 	case n < 4:
 		c := &fsmpb.EnsureRoom{Key: g.roomKey(), Members: members, Unread: g.Uint64N(3)}
+		c.Archived = []*bool{nil, new(true), new(false)}[g.timeMS%3]
 		if n == 0 {
 			c.DisplayName = &text
 			c.Rules = &fsmpb.Rules{Invite: fsmpb.Role_ROLE_MEMBER * fsmpb.Role(g.IntN(2))}

@@ -79,6 +79,7 @@ func (e *exporter) writeRoom(ctx context.Context, r *adminpb.ImportMessagesReque
 	l.Topic = r.Topic
 	l.AvatarFromHost = r.Details.AvatarFromHost
 	l.HidesAudience = r.Details.HidesAudience
+	l.ArchivedForAll = r.Details.Archived
 	if r.RoomName != "" { // also if it is false, so that no option makes the room public
 		l.Public = &r.Public
 	}

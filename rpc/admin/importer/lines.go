@@ -255,7 +255,7 @@ func fillRoom(rec *record, l *migration.Line) error {
 	rec.topic = l.Topic
 	rec.members = l.Members
 	rec.public = l.Public
-	if l.Time+l.Data+l.AvatarURI+l.AvatarFile == "" && l.Rules == nil && !l.HidesAudience {
+	if l.Time+l.Data+l.AvatarURI+l.AvatarFile == "" && l.Rules == nil && !l.HidesAudience && !l.ArchivedForAll {
 		return nil
 	}
 
@@ -267,6 +267,7 @@ func fillRoom(rec *record, l *migration.Line) error {
 		CreateTime:     p.optionalTime("time", l.Time),
 		Rules:          parseProto[chatpb.Rules](&p, "rules", l.Rules),
 		HidesAudience:  l.HidesAudience,
+		Archived:       l.ArchivedForAll,
 	}
 	rec.addFile(localFile{path: l.AvatarFile, isPreview: true, uri: &rec.details.AvatarUri})
 	return p.err

@@ -68,6 +68,7 @@ func toExportedRoom(r state.ExportedRoom) *adminpb.ImportMessagesRequest {
 			Data:           room.Data,
 			CreateTime:     room.CreateTime,
 			HidesAudience:  room.HidesAudience,
+			Archived:       room.Archived,
 		},
 	}
 

@@ -228,6 +228,7 @@ func toImportedDetails(d *adminpb.ImportedRoomDetails) *state.ImportedDetails {
 		Data:           d.Data,
 		CreateTimeMs:   d.CreateTime.AsTime().UnixMilli(),
 		HidesAudience:  d.HidesAudience,
+		Archived:       d.Archived,
 	}
 }
 

@@ -132,6 +132,7 @@ func (s hostService) EnsureRoom(
 		Rules:        toStateRules(r.Rules),
 		RemoveOthers: r.RemoveOthers,
 		Unread:       r.Unread,
+		Archived:     r.Archived,
 	}
 	if r.RemoveOthers && len(r.Members) > state.MaxNamedMembers { // "make several calls" would be bad advice
 		return nil, grpcerr.Invalid("members", "has %d users, at most %d are allowed; "+

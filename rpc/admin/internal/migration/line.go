@@ -85,7 +85,8 @@ type RoomFields struct {
 	Public  *bool           `json:"public,omitempty"`
 	Rules   json.RawMessage `json:"rules,omitempty"` // a raftchat.v1.Rules
 
-	HidesAudience bool `json:"hides_audience,omitempty"`
+	HidesAudience  bool `json:"hides_audience,omitempty"`
+	ArchivedForAll bool `json:"archived_for_all,omitempty"`
 }
 
 // MessageFields are the fields of a message.
