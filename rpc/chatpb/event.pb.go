@@ -842,6 +842,7 @@ type Event struct {
 	//	*Event_BlocksChanged
 	//	*Event_ArchiveChanged
 	//	*Event_MessageAppended
+	//	*Event_SavedChanged
 	//	*Event_MessageReported
 	//	*Event_AccountDeleted
 	//	*Event_EventsSkipped
@@ -1016,6 +1017,15 @@ func (x *Event) GetMessageAppended() *MessageAppended {
 	return nil
 }
 
+func (x *Event) GetSavedChanged() *SavedChanged {
+	if x != nil {
+		if x, ok := x.Kind.(*Event_SavedChanged); ok {
+			return x.SavedChanged
+		}
+	}
+	return nil
+}
+
 func (x *Event) GetMessageReported() *Report {
 	if x != nil {
 		if x, ok := x.Kind.(*Event_MessageReported); ok {
@@ -1147,6 +1157,13 @@ type Event_MessageAppended struct {
 	MessageAppended *MessageAppended `protobuf:"bytes,16,opt,name=message_appended,json=messageAppended,proto3,oneof"`
 }
 
+type Event_SavedChanged struct {
+	// The caller has saved a message, or has removed one from the saved
+	// messages. Clients call ListSavedMessages again. Sinks do not receive this
+	// event, and a cluster below feature level 3 does not send it.
+	SavedChanged *SavedChanged `protobuf:"bytes,19,opt,name=saved_changed,json=savedChanged,proto3,oneof"`
+}
+
 type Event_MessageReported struct {
 	// Only for sinks of the application: a user has reported a message.
 	MessageReported *Report `protobuf:"bytes,30,opt,name=message_reported,json=messageReported,proto3,oneof"`
@@ -1184,6 +1201,8 @@ func (*Event_BlocksChanged) isEvent_Kind() {}
 func (*Event_ArchiveChanged) isEvent_Kind() {}
 
 func (*Event_MessageAppended) isEvent_Kind() {}
+
+func (*Event_SavedChanged) isEvent_Kind() {}
 
 func (*Event_MessageReported) isEvent_Kind() {}
 
@@ -1603,6 +1622,43 @@ func (*BlocksChanged) Descriptor() ([]byte, []int) {
 	return file_raftchat_v1_event_proto_rawDescGZIP(), []int{18}
 }
 
+// SavedChanged reports that the caller has changed the saved messages.
+type SavedChanged struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SavedChanged) Reset() {
+	*x = SavedChanged{}
+	mi := &file_raftchat_v1_event_proto_msgTypes[19]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SavedChanged) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SavedChanged) ProtoMessage() {}
+
+func (x *SavedChanged) ProtoReflect() protoreflect.Message {
+	mi := &file_raftchat_v1_event_proto_msgTypes[19]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SavedChanged.ProtoReflect.Descriptor instead.
+func (*SavedChanged) Descriptor() ([]byte, []int) {
+	return file_raftchat_v1_event_proto_rawDescGZIP(), []int{19}
+}
+
 // EventsSkipped reports that a sink has missed changes.
 type EventsSkipped struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1612,7 +1668,7 @@ type EventsSkipped struct {
 
 func (x *EventsSkipped) Reset() {
 	*x = EventsSkipped{}
-	mi := &file_raftchat_v1_event_proto_msgTypes[19]
+	mi := &file_raftchat_v1_event_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1624,7 +1680,7 @@ func (x *EventsSkipped) String() string {
 func (*EventsSkipped) ProtoMessage() {}
 
 func (x *EventsSkipped) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_v1_event_proto_msgTypes[19]
+	mi := &file_raftchat_v1_event_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1637,7 +1693,7 @@ func (x *EventsSkipped) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EventsSkipped.ProtoReflect.Descriptor instead.
 func (*EventsSkipped) Descriptor() ([]byte, []int) {
-	return file_raftchat_v1_event_proto_rawDescGZIP(), []int{19}
+	return file_raftchat_v1_event_proto_rawDescGZIP(), []int{20}
 }
 
 // MarkerMoved reports that the caller has read a room up to seq.
@@ -1651,7 +1707,7 @@ type MarkerMoved struct {
 
 func (x *MarkerMoved) Reset() {
 	*x = MarkerMoved{}
-	mi := &file_raftchat_v1_event_proto_msgTypes[20]
+	mi := &file_raftchat_v1_event_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1663,7 +1719,7 @@ func (x *MarkerMoved) String() string {
 func (*MarkerMoved) ProtoMessage() {}
 
 func (x *MarkerMoved) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_v1_event_proto_msgTypes[20]
+	mi := &file_raftchat_v1_event_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1676,7 +1732,7 @@ func (x *MarkerMoved) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MarkerMoved.ProtoReflect.Descriptor instead.
 func (*MarkerMoved) Descriptor() ([]byte, []int) {
-	return file_raftchat_v1_event_proto_rawDescGZIP(), []int{20}
+	return file_raftchat_v1_event_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *MarkerMoved) GetRoomId() string {
@@ -1705,7 +1761,7 @@ type MessagesHidden struct {
 
 func (x *MessagesHidden) Reset() {
 	*x = MessagesHidden{}
-	mi := &file_raftchat_v1_event_proto_msgTypes[21]
+	mi := &file_raftchat_v1_event_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1717,7 +1773,7 @@ func (x *MessagesHidden) String() string {
 func (*MessagesHidden) ProtoMessage() {}
 
 func (x *MessagesHidden) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_v1_event_proto_msgTypes[21]
+	mi := &file_raftchat_v1_event_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1730,7 +1786,7 @@ func (x *MessagesHidden) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MessagesHidden.ProtoReflect.Descriptor instead.
 func (*MessagesHidden) Descriptor() ([]byte, []int) {
-	return file_raftchat_v1_event_proto_rawDescGZIP(), []int{21}
+	return file_raftchat_v1_event_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *MessagesHidden) GetRoomId() string {
@@ -1806,7 +1862,7 @@ const file_raftchat_v1_event_proto_rawDesc = "" +
 	"\x06target\x18\x01 \x01(\v2\x13.raftchat.v1.TargetR\x06target\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x12\n" +
 	"\x04data\x18\x03 \x01(\fR\x04data\"\x14\n" +
-	"\x12SendSignalResponse\"\xb9\t\n" +
+	"\x12SendSignalResponse\"\xfb\t\n" +
 	"\x05Event\x12\x16\n" +
 	"\x06cursor\x18\x01 \x01(\tR\x06cursor\x12.\n" +
 	"\x04time\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x04time\x120\n" +
@@ -1822,6 +1878,7 @@ const file_raftchat_v1_event_proto_rawDesc = "" +
 	"\x0eblocks_changed\x18\x0e \x01(\v2\x1a.raftchat.v1.BlocksChangedH\x00R\rblocksChanged\x12F\n" +
 	"\x0farchive_changed\x18\x0f \x01(\v2\x1b.raftchat.v1.ArchiveChangedH\x00R\x0earchiveChanged\x12I\n" +
 	"\x10message_appended\x18\x10 \x01(\v2\x1c.raftchat.v1.MessageAppendedH\x00R\x0fmessageAppended\x12@\n" +
+	"\rsaved_changed\x18\x13 \x01(\v2\x19.raftchat.v1.SavedChangedH\x00R\fsavedChanged\x12@\n" +
 	"\x10message_reported\x18\x1e \x01(\v2\x13.raftchat.v1.ReportH\x00R\x0fmessageReported\x12?\n" +
 	"\x0faccount_deleted\x18\x1f \x01(\v2\x14.raftchat.v1.AccountH\x00R\x0eaccountDeleted\x12C\n" +
 	"\x0eevents_skipped\x18  \x01(\v2\x1a.raftchat.v1.EventsSkippedH\x00R\reventsSkipped\x12;\n" +
@@ -1850,7 +1907,8 @@ const file_raftchat_v1_event_proto_rawDesc = "" +
 	"\x0fSettingsChanged\x12\x17\n" +
 	"\aroom_id\x18\x01 \x01(\tR\x06roomId\x12V\n" +
 	"\x15notification_settings\x18\x02 \x01(\v2!.raftchat.v1.NotificationSettingsR\x14notificationSettings\"\x0f\n" +
-	"\rBlocksChanged\"\x0f\n" +
+	"\rBlocksChanged\"\x0e\n" +
+	"\fSavedChanged\"\x0f\n" +
 	"\rEventsSkipped\"8\n" +
 	"\vMarkerMoved\x12\x17\n" +
 	"\aroom_id\x18\x01 \x01(\tR\x06roomId\x12\x10\n" +
@@ -1876,7 +1934,7 @@ func file_raftchat_v1_event_proto_rawDescGZIP() []byte {
 	return file_raftchat_v1_event_proto_rawDescData
 }
 
-var file_raftchat_v1_event_proto_msgTypes = make([]protoimpl.MessageInfo, 23)
+var file_raftchat_v1_event_proto_msgTypes = make([]protoimpl.MessageInfo, 24)
 var file_raftchat_v1_event_proto_goTypes = []any{
 	(*ConnectRequest)(nil),        // 0: raftchat.v1.ConnectRequest
 	(*ConnectResponse)(nil),       // 1: raftchat.v1.ConnectResponse
@@ -1897,72 +1955,74 @@ var file_raftchat_v1_event_proto_goTypes = []any{
 	(*ArchiveChanged)(nil),        // 16: raftchat.v1.ArchiveChanged
 	(*SettingsChanged)(nil),       // 17: raftchat.v1.SettingsChanged
 	(*BlocksChanged)(nil),         // 18: raftchat.v1.BlocksChanged
-	(*EventsSkipped)(nil),         // 19: raftchat.v1.EventsSkipped
-	(*MarkerMoved)(nil),           // 20: raftchat.v1.MarkerMoved
-	(*MessagesHidden)(nil),        // 21: raftchat.v1.MessagesHidden
-	nil,                           // 22: raftchat.v1.Failure.MetadataEntry
-	(*SendRequest)(nil),           // 23: raftchat.v1.SendRequest
-	(*Receipt)(nil),               // 24: raftchat.v1.Receipt
-	(*durationpb.Duration)(nil),   // 25: google.protobuf.Duration
-	(*timestamppb.Timestamp)(nil), // 26: google.protobuf.Timestamp
-	(*Presence)(nil),              // 27: raftchat.v1.Presence
-	(*Target)(nil),                // 28: raftchat.v1.Target
-	(*Message)(nil),               // 29: raftchat.v1.Message
-	(*Account)(nil),               // 30: raftchat.v1.Account
-	(*Report)(nil),                // 31: raftchat.v1.Report
-	(*Room)(nil),                  // 32: raftchat.v1.Room
-	(*UserReactions)(nil),         // 33: raftchat.v1.UserReactions
-	(*Member)(nil),                // 34: raftchat.v1.Member
-	(*NotificationSettings)(nil),  // 35: raftchat.v1.NotificationSettings
+	(*SavedChanged)(nil),          // 19: raftchat.v1.SavedChanged
+	(*EventsSkipped)(nil),         // 20: raftchat.v1.EventsSkipped
+	(*MarkerMoved)(nil),           // 21: raftchat.v1.MarkerMoved
+	(*MessagesHidden)(nil),        // 22: raftchat.v1.MessagesHidden
+	nil,                           // 23: raftchat.v1.Failure.MetadataEntry
+	(*SendRequest)(nil),           // 24: raftchat.v1.SendRequest
+	(*Receipt)(nil),               // 25: raftchat.v1.Receipt
+	(*durationpb.Duration)(nil),   // 26: google.protobuf.Duration
+	(*timestamppb.Timestamp)(nil), // 27: google.protobuf.Timestamp
+	(*Presence)(nil),              // 28: raftchat.v1.Presence
+	(*Target)(nil),                // 29: raftchat.v1.Target
+	(*Message)(nil),               // 30: raftchat.v1.Message
+	(*Account)(nil),               // 31: raftchat.v1.Account
+	(*Report)(nil),                // 32: raftchat.v1.Report
+	(*Room)(nil),                  // 33: raftchat.v1.Room
+	(*UserReactions)(nil),         // 34: raftchat.v1.UserReactions
+	(*Member)(nil),                // 35: raftchat.v1.Member
+	(*NotificationSettings)(nil),  // 36: raftchat.v1.NotificationSettings
 }
 var file_raftchat_v1_event_proto_depIdxs = []int32{
-	23, // 0: raftchat.v1.ConnectRequest.sends:type_name -> raftchat.v1.SendRequest
+	24, // 0: raftchat.v1.ConnectRequest.sends:type_name -> raftchat.v1.SendRequest
 	2,  // 1: raftchat.v1.ConnectResponse.outcomes:type_name -> raftchat.v1.SendOutcome
-	24, // 2: raftchat.v1.SendOutcome.receipt:type_name -> raftchat.v1.Receipt
+	25, // 2: raftchat.v1.SendOutcome.receipt:type_name -> raftchat.v1.Receipt
 	3,  // 3: raftchat.v1.SendOutcome.failure:type_name -> raftchat.v1.Failure
-	25, // 4: raftchat.v1.Failure.retry_delay:type_name -> google.protobuf.Duration
-	22, // 5: raftchat.v1.Failure.metadata:type_name -> raftchat.v1.Failure.MetadataEntry
+	26, // 4: raftchat.v1.Failure.retry_delay:type_name -> google.protobuf.Duration
+	23, // 5: raftchat.v1.Failure.metadata:type_name -> raftchat.v1.Failure.MetadataEntry
 	11, // 6: raftchat.v1.SubscribeResponse.events:type_name -> raftchat.v1.Event
-	26, // 7: raftchat.v1.SubscribeResponse.server_time:type_name -> google.protobuf.Timestamp
+	27, // 7: raftchat.v1.SubscribeResponse.server_time:type_name -> google.protobuf.Timestamp
 	6,  // 8: raftchat.v1.SubscribeResponse.signals:type_name -> raftchat.v1.Signal
-	27, // 9: raftchat.v1.Signal.presence:type_name -> raftchat.v1.Presence
+	28, // 9: raftchat.v1.Signal.presence:type_name -> raftchat.v1.Presence
 	7,  // 10: raftchat.v1.Signal.user_signal:type_name -> raftchat.v1.UserSignal
 	8,  // 11: raftchat.v1.Signal.read_marker:type_name -> raftchat.v1.ReadMarker
-	28, // 12: raftchat.v1.SendSignalRequest.target:type_name -> raftchat.v1.Target
-	26, // 13: raftchat.v1.Event.time:type_name -> google.protobuf.Timestamp
-	29, // 14: raftchat.v1.Event.message:type_name -> raftchat.v1.Message
-	20, // 15: raftchat.v1.Event.marker_moved:type_name -> raftchat.v1.MarkerMoved
-	21, // 16: raftchat.v1.Event.messages_hidden:type_name -> raftchat.v1.MessagesHidden
+	29, // 12: raftchat.v1.SendSignalRequest.target:type_name -> raftchat.v1.Target
+	27, // 13: raftchat.v1.Event.time:type_name -> google.protobuf.Timestamp
+	30, // 14: raftchat.v1.Event.message:type_name -> raftchat.v1.Message
+	21, // 15: raftchat.v1.Event.marker_moved:type_name -> raftchat.v1.MarkerMoved
+	22, // 16: raftchat.v1.Event.messages_hidden:type_name -> raftchat.v1.MessagesHidden
 	12, // 17: raftchat.v1.Event.message_changed:type_name -> raftchat.v1.MessageChanged
 	14, // 18: raftchat.v1.Event.room_changed:type_name -> raftchat.v1.RoomChanged
 	15, // 19: raftchat.v1.Event.member_changed:type_name -> raftchat.v1.MemberChanged
 	17, // 20: raftchat.v1.Event.settings_changed:type_name -> raftchat.v1.SettingsChanged
-	30, // 21: raftchat.v1.Event.account_changed:type_name -> raftchat.v1.Account
+	31, // 21: raftchat.v1.Event.account_changed:type_name -> raftchat.v1.Account
 	18, // 22: raftchat.v1.Event.blocks_changed:type_name -> raftchat.v1.BlocksChanged
 	16, // 23: raftchat.v1.Event.archive_changed:type_name -> raftchat.v1.ArchiveChanged
 	13, // 24: raftchat.v1.Event.message_appended:type_name -> raftchat.v1.MessageAppended
-	31, // 25: raftchat.v1.Event.message_reported:type_name -> raftchat.v1.Report
-	30, // 26: raftchat.v1.Event.account_deleted:type_name -> raftchat.v1.Account
-	19, // 27: raftchat.v1.Event.events_skipped:type_name -> raftchat.v1.EventsSkipped
-	29, // 28: raftchat.v1.Event.quoted_message:type_name -> raftchat.v1.Message
-	29, // 29: raftchat.v1.Event.thread_reply:type_name -> raftchat.v1.Message
-	32, // 30: raftchat.v1.Event.room:type_name -> raftchat.v1.Room
-	29, // 31: raftchat.v1.MessageChanged.message:type_name -> raftchat.v1.Message
-	33, // 32: raftchat.v1.MessageChanged.user_reactions:type_name -> raftchat.v1.UserReactions
-	32, // 33: raftchat.v1.RoomChanged.room:type_name -> raftchat.v1.Room
-	34, // 34: raftchat.v1.MemberChanged.member:type_name -> raftchat.v1.Member
-	35, // 35: raftchat.v1.SettingsChanged.notification_settings:type_name -> raftchat.v1.NotificationSettings
-	4,  // 36: raftchat.v1.EventService.Subscribe:input_type -> raftchat.v1.SubscribeRequest
-	0,  // 37: raftchat.v1.EventService.Connect:input_type -> raftchat.v1.ConnectRequest
-	9,  // 38: raftchat.v1.EventService.SendSignal:input_type -> raftchat.v1.SendSignalRequest
-	5,  // 39: raftchat.v1.EventService.Subscribe:output_type -> raftchat.v1.SubscribeResponse
-	1,  // 40: raftchat.v1.EventService.Connect:output_type -> raftchat.v1.ConnectResponse
-	10, // 41: raftchat.v1.EventService.SendSignal:output_type -> raftchat.v1.SendSignalResponse
-	39, // [39:42] is the sub-list for method output_type
-	36, // [36:39] is the sub-list for method input_type
-	36, // [36:36] is the sub-list for extension type_name
-	36, // [36:36] is the sub-list for extension extendee
-	0,  // [0:36] is the sub-list for field type_name
+	19, // 25: raftchat.v1.Event.saved_changed:type_name -> raftchat.v1.SavedChanged
+	32, // 26: raftchat.v1.Event.message_reported:type_name -> raftchat.v1.Report
+	31, // 27: raftchat.v1.Event.account_deleted:type_name -> raftchat.v1.Account
+	20, // 28: raftchat.v1.Event.events_skipped:type_name -> raftchat.v1.EventsSkipped
+	30, // 29: raftchat.v1.Event.quoted_message:type_name -> raftchat.v1.Message
+	30, // 30: raftchat.v1.Event.thread_reply:type_name -> raftchat.v1.Message
+	33, // 31: raftchat.v1.Event.room:type_name -> raftchat.v1.Room
+	30, // 32: raftchat.v1.MessageChanged.message:type_name -> raftchat.v1.Message
+	34, // 33: raftchat.v1.MessageChanged.user_reactions:type_name -> raftchat.v1.UserReactions
+	33, // 34: raftchat.v1.RoomChanged.room:type_name -> raftchat.v1.Room
+	35, // 35: raftchat.v1.MemberChanged.member:type_name -> raftchat.v1.Member
+	36, // 36: raftchat.v1.SettingsChanged.notification_settings:type_name -> raftchat.v1.NotificationSettings
+	4,  // 37: raftchat.v1.EventService.Subscribe:input_type -> raftchat.v1.SubscribeRequest
+	0,  // 38: raftchat.v1.EventService.Connect:input_type -> raftchat.v1.ConnectRequest
+	9,  // 39: raftchat.v1.EventService.SendSignal:input_type -> raftchat.v1.SendSignalRequest
+	5,  // 40: raftchat.v1.EventService.Subscribe:output_type -> raftchat.v1.SubscribeResponse
+	1,  // 41: raftchat.v1.EventService.Connect:output_type -> raftchat.v1.ConnectResponse
+	10, // 42: raftchat.v1.EventService.SendSignal:output_type -> raftchat.v1.SendSignalResponse
+	40, // [40:43] is the sub-list for method output_type
+	37, // [37:40] is the sub-list for method input_type
+	37, // [37:37] is the sub-list for extension type_name
+	37, // [37:37] is the sub-list for extension extendee
+	0,  // [0:37] is the sub-list for field type_name
 }
 
 func init() { file_raftchat_v1_event_proto_init() }
@@ -1994,6 +2054,7 @@ func file_raftchat_v1_event_proto_init() {
 		(*Event_BlocksChanged)(nil),
 		(*Event_ArchiveChanged)(nil),
 		(*Event_MessageAppended)(nil),
+		(*Event_SavedChanged)(nil),
 		(*Event_MessageReported)(nil),
 		(*Event_AccountDeleted)(nil),
 		(*Event_EventsSkipped)(nil),
@@ -2004,7 +2065,7 @@ func file_raftchat_v1_event_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_raftchat_v1_event_proto_rawDesc), len(file_raftchat_v1_event_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   23,
+			NumMessages:   24,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

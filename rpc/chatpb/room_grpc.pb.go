@@ -277,7 +277,8 @@ type RoomServiceClient interface {
 	//
 	// Callers: users.
 	SearchRooms(ctx context.Context, in *SearchRoomsRequest, opts ...grpc.CallOption) (*SearchRoomsResponse, error)
-	// ListMembers lists the members of a room, oldest account first.
+	// ListMembers lists the members of a room, oldest account first. For a thread,
+	// it lists the members of the parent, with their read markers in the thread.
 	//
 	// A room with Room.hides_audience hides its audience from users who start no
 	// conversations (see GetSettingsResponse.users_start_conversations), and from
@@ -713,7 +714,8 @@ type RoomServiceServer interface {
 	//
 	// Callers: users.
 	SearchRooms(context.Context, *SearchRoomsRequest) (*SearchRoomsResponse, error)
-	// ListMembers lists the members of a room, oldest account first.
+	// ListMembers lists the members of a room, oldest account first. For a thread,
+	// it lists the members of the parent, with their read markers in the thread.
 	//
 	// A room with Room.hides_audience hides its audience from users who start no
 	// conversations (see GetSettingsResponse.users_start_conversations), and from

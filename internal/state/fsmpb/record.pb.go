@@ -794,7 +794,11 @@ type Profile struct {
 	DisableTimeMs int64 `protobuf:"varint,13,opt,name=disable_time_ms,json=disableTimeMs,proto3" json:"disable_time_ms,omitempty"`
 	// The storage key that an imported account had at its source. Other accounts
 	// have a derived key; see account_storagekey.go.
-	StorageKey    []byte `protobuf:"bytes,14,opt,name=storage_key,json=storageKey,proto3" json:"storage_key,omitempty"`
+	StorageKey []byte `protobuf:"bytes,14,opt,name=storage_key,json=storageKey,proto3" json:"storage_key,omitempty"`
+	// Log position of the last change of the saved messages, under which
+	// AccountEvent has its entry. From feature level 3 on.
+	SavedIndex    uint64 `protobuf:"varint,15,opt,name=saved_index,json=savedIndex,proto3" json:"saved_index,omitempty"`
+	SavedNumber   uint32 `protobuf:"varint,16,opt,name=saved_number,json=savedNumber,proto3" json:"saved_number,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -925,6 +929,20 @@ func (x *Profile) GetStorageKey() []byte {
 		return x.StorageKey
 	}
 	return nil
+}
+
+func (x *Profile) GetSavedIndex() uint64 {
+	if x != nil {
+		return x.SavedIndex
+	}
+	return 0
+}
+
+func (x *Profile) GetSavedNumber() uint32 {
+	if x != nil {
+		return x.SavedNumber
+	}
+	return 0
 }
 
 // Usage counts what an account or a pool of accounts stores.
@@ -3117,6 +3135,7 @@ type AccountEvent struct {
 	//	*AccountEvent_Membership
 	//	*AccountEvent_Archived
 	//	*AccountEvent_Restored
+	//	*AccountEvent_Saved
 	Change isAccountEvent_Change `protobuf_oneof:"change"`
 	TimeMs int64                 `protobuf:"varint,7,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"`
 	// For an archived room, the log index at which the account has joined it.
@@ -3216,6 +3235,15 @@ func (x *AccountEvent) GetRestored() uint64 {
 	return 0
 }
 
+func (x *AccountEvent) GetSaved() bool {
+	if x != nil {
+		if x, ok := x.Change.(*AccountEvent_Saved); ok {
+			return x.Saved
+		}
+	}
+	return false
+}
+
 func (x *AccountEvent) GetTimeMs() int64 {
 	if x != nil {
 		return x.TimeMs
@@ -3266,6 +3294,11 @@ type AccountEvent_Restored struct {
 	Restored uint64 `protobuf:"varint,6,opt,name=restored,proto3,oneof"`
 }
 
+type AccountEvent_Saved struct {
+	// The list of saved messages has changed.
+	Saved bool `protobuf:"varint,9,opt,name=saved,proto3,oneof"`
+}
+
 func (*AccountEvent_Settings) isAccountEvent_Change() {}
 
 func (*AccountEvent_Account) isAccountEvent_Change() {}
@@ -3277,6 +3310,8 @@ func (*AccountEvent_Membership) isAccountEvent_Change() {}
 func (*AccountEvent_Archived) isAccountEvent_Change() {}
 
 func (*AccountEvent_Restored) isAccountEvent_Change() {}
+
+func (*AccountEvent_Saved) isAccountEvent_Change() {}
 
 // Hidden is the event that an account hid messages. Its key contains the
 // account and the log position.
@@ -4426,7 +4461,7 @@ const file_raftchat_fsm_v1_record_proto_rawDesc = "" +
 	"\x05owner\x18\x03 \x01(\x04R\x05owner\x12\x14\n" +
 	"\x05payer\x18\x04 \x01(\x04R\x05payer\x12+\n" +
 	"\x11erasable_accounts\x18\x05 \x03(\x04R\x10erasableAccountsB\x11\n" +
-	"\x0f_delete_time_ms\"\xf7\x03\n" +
+	"\x0f_delete_time_ms\"\xbb\x04\n" +
 	"\aProfile\x12!\n" +
 	"\fdisplay_name\x18\x01 \x01(\tR\vdisplayName\x12\x1d\n" +
 	"\n" +
@@ -4445,7 +4480,10 @@ const file_raftchat_fsm_v1_record_proto_rawDesc = "" +
 	"\x10avatar_from_host\x18\f \x01(\bR\x0eavatarFromHost\x12&\n" +
 	"\x0fdisable_time_ms\x18\r \x01(\x03R\rdisableTimeMs\x12\x1f\n" +
 	"\vstorage_key\x18\x0e \x01(\fR\n" +
-	"storageKey\"\xe8\x01\n" +
+	"storageKey\x12\x1f\n" +
+	"\vsaved_index\x18\x0f \x01(\x04R\n" +
+	"savedIndex\x12!\n" +
+	"\fsaved_number\x18\x10 \x01(\rR\vsavedNumber\"\xe8\x01\n" +
 	"\x05Usage\x12!\n" +
 	"\frecord_bytes\x18\x01 \x01(\x03R\vrecordBytes\x12\x10\n" +
 	"\x03day\x18\x02 \x01(\x03R\x03day\x12\x1b\n" +
@@ -4668,7 +4706,7 @@ const file_raftchat_fsm_v1_record_proto_rawDesc = "" +
 	"\x04room\x18\x03 \x01(\bH\x00R\x04room\x12\x1c\n" +
 	"\bimported\x18\x04 \x01(\bH\x00R\bimported\x12\x17\n" +
 	"\atime_ms\x18\x05 \x01(\x03R\x06timeMsB\b\n" +
-	"\x06change\"\x82\x02\n" +
+	"\x06change\"\x9a\x02\n" +
 	"\fAccountEvent\x12\x1c\n" +
 	"\bsettings\x18\x01 \x01(\x04H\x00R\bsettings\x12\x1a\n" +
 	"\aaccount\x18\x02 \x01(\bH\x00R\aaccount\x12\x18\n" +
@@ -4677,7 +4715,8 @@ const file_raftchat_fsm_v1_record_proto_rawDesc = "" +
 	"membership\x18\x04 \x01(\x04H\x00R\n" +
 	"membership\x12\x1c\n" +
 	"\barchived\x18\x05 \x01(\x04H\x00R\barchived\x12\x1c\n" +
-	"\brestored\x18\x06 \x01(\x04H\x00R\brestored\x12\x17\n" +
+	"\brestored\x18\x06 \x01(\x04H\x00R\brestored\x12\x16\n" +
+	"\x05saved\x18\t \x01(\bH\x00R\x05saved\x12\x17\n" +
 	"\atime_ms\x18\a \x01(\x03R\x06timeMs\x12\x1d\n" +
 	"\n" +
 	"join_index\x18\b \x01(\x04R\tjoinIndexB\b\n" +
@@ -4911,6 +4950,7 @@ func file_raftchat_fsm_v1_record_proto_init() {
 		(*AccountEvent_Membership)(nil),
 		(*AccountEvent_Archived)(nil),
 		(*AccountEvent_Restored)(nil),
+		(*AccountEvent_Saved)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{

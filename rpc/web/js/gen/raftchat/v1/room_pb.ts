@@ -1408,14 +1408,15 @@ export enum RoomKind {
    * A room for the replies to one message, the root, in another room, the
    * parent. A thread has its own sequence numbers, read markers and unread
    * counts, and shares the members, roles and rules of the parent. Methods that
-   * concern members, roles or rules fail with NO_SUCH_ROOM for the ID of a
+   * change members, roles or rules fail with NO_SUCH_ROOM for the ID of a
    * thread.
    *
    * All members can read a thread, but only its followers receive its events
    * and have unread messages. The author of the root message, the authors of
    * replies and mentioned members follow automatically, and a mention makes a
-   * former follower follow again. The caller follows a thread unless its
-   * notification level is NONE.
+   * former follower follow again. From feature level 3 on, both users of a
+   * direct room follow its threads until they stop. The caller follows a thread
+   * unless its notification level is NONE.
    *
    * A user stops following a thread after beginning to follow 1,000 newer
    * threads. Other users must not be able to displace the threads that a user
@@ -1853,7 +1854,8 @@ export const RoomService: GenService<{
     output: typeof SearchRoomsResponseSchema;
   },
   /**
-   * ListMembers lists the members of a room, oldest account first.
+   * ListMembers lists the members of a room, oldest account first. For a thread,
+   * it lists the members of the parent, with their read markers in the thread.
    *
    * A room with Room.hides_audience hides its audience from users who start no
    * conversations (see GetSettingsResponse.users_start_conversations), and from

@@ -101,6 +101,8 @@ export default {
   },
   more: "المزيد",
   newestMessages: "الانتقال إلى الأحدث",
+  jumpBack: "العودة إلى حيث كنت",
+  firstUnread: "الانتقال إلى أول رسالة غير مقروءة",
   newMessages: "رسائل جديدة",
   newReplies: {
     zero: "لا جديد",

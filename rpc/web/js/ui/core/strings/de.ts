@@ -80,6 +80,8 @@ export default {
   messagesDeleted: { one: "{count} Nachricht wurde gelöscht", other: "{count} Nachrichten wurden gelöscht" },
   more: "Mehr",
   newestMessages: "Zur neuesten Nachricht",
+  jumpBack: "Zurückspringen",
+  firstUnread: "Zur ersten ungelesenen",
   newMessages: "Neue Nachrichten",
   newReplies: { one: "{number} neue", other: "{number} neue" },
   moved: "Der Chat ist umgezogen. Bitte in der Unterhaltung erneut versuchen.",

@@ -81,6 +81,8 @@ export const en = {
   messagesDeleted: { one: "{count} message was deleted", other: "{count} messages were deleted" },
   more: "More",
   newestMessages: "Jump to latest",
+  jumpBack: "Jump back",
+  firstUnread: "Jump to first unread",
   newMessages: "New messages",
   newReplies: { one: "{number} new", other: "{number} new" },
   moved: "The chat has moved. Please try again in the conversation.",

@@ -84,6 +84,8 @@ export default {
   },
   more: "Más",
   newestMessages: "Ir a lo más reciente",
+  jumpBack: "Volver a donde estabas",
+  firstUnread: "Ir al primero no leído",
   newMessages: "Mensajes nuevos",
   newReplies: { one: "{number} nueva", many: "{number} nuevas", other: "{number} nuevas" },
   moved: "El chat se ha trasladado. Vuelve a intentarlo en la conversación.",

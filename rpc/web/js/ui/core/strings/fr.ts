@@ -84,6 +84,8 @@ export default {
   },
   more: "Plus",
   newestMessages: "Aller au plus récent",
+  jumpBack: "Revenir où vous étiez",
+  firstUnread: "Aller au premier non lu",
   newMessages: "Nouveaux messages",
   newReplies: { one: "{number} nouvelle", many: "{number} nouvelles", other: "{number} nouvelles" },
   moved: "Le chat a été déplacé. Réessayez dans la conversation.",

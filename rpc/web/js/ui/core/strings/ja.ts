@@ -81,6 +81,8 @@ export default {
   more: "その他",
   moved: "チャットが移行されました。会話でもう一度お試しください。",
   newestMessages: "最新のメッセージへ",
+  jumpBack: "元の位置に戻る",
+  firstUnread: "最初の未読へ移動",
   newMessages: "新着メッセージ",
   newReplies: "新着{number}件",
   noMessages: "メッセージはまだありません。",

@@ -84,6 +84,8 @@ export default {
   },
   more: "Mais",
   newestMessages: "Ir para a mais recente",
+  jumpBack: "Voltar para onde estava",
+  firstUnread: "Ir para a primeira não lida",
   newMessages: "Novas mensagens",
   newReplies: { one: "{number} nova", many: "{number} novas", other: "{number} novas" },
   moved: "O chat foi transferido. Tente novamente na conversa.",

@@ -81,6 +81,8 @@ export default {
   more: "更多",
   moved: "聊天已迁移。请在对话中重试。",
   newestMessages: "跳至最新消息",
+  jumpBack: "返回原位置",
+  firstUnread: "跳到第一条未读消息",
   newMessages: "新消息",
   newReplies: "{number}条新回复",
   noMessages: "暂无消息。",
