@@ -297,7 +297,7 @@ func (s *simulation) converge() {
 }
 
 // hasConverged reports whether there is a leader that needs no further
-// consistency check, and all nodes have applied the same entries.
+// consistency check, and all nodes know it and have applied the same entries.
 func (s *simulation) hasConverged() bool {
 	l := s.leader()
 	if l == nil {
@@ -317,7 +317,8 @@ func (s *simulation) hasConverged() bool {
 	}
 
 	for _, m := range s.machines {
-		if m.node().replica.Applied() != l.node().replica.Applied() {
+		r := m.node().replica
+		if r.Applied() != l.node().replica.Applied() || r.Leader() != l.node().replica.Leader() {
 			return false
 		}
 	}
