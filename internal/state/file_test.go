@@ -2,6 +2,7 @@ package state
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -440,6 +441,22 @@ func TestFile_RestoreGrace(t *testing.T) {
 	h.checkDeletable(unused)
 	h.nowMS++
 	h.checkDeletable(unused, orphan)
+}
+
+// A node without a volume restores at each deployment. That must not keep a
+// deleted file forever.
+func TestFile_DailyRestores(t *testing.T) {
+	h, alice, _, _ := newFileRoom(t)
+	id := h.upload(alice, "", 1)
+	h.nowMS += 2 * UploadLifetime.Milliseconds()
+	h.mustApply(Actor{}, &AbandonFiles{Ids: []string{id}})
+
+	for day := range 8 {
+		assert.NoError(t, h.state.ResetForNewCluster(NewCluster{ID: fmt.Sprint("day", day), NowMS: h.nowMS}))
+		h.checkDeletable()
+		h.nowMS += (24 * time.Hour).Milliseconds()
+	}
+	h.checkDeletable(id)
 }
 
 // TestFile_TimeInFuture: after a restore has set the log time back, an upload

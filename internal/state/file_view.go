@@ -133,12 +133,15 @@ func (v *View) ExpiredUploads(nowMS int64) ([]string, error) {
 
 // DeletableFiles returns the IDs of queued files that no state since oldestMS
 // needs, as many as one [ForgetFiles] may contain. oldestMS is the earliest
-// time to which a restore can go back. For [RestoreGrace] after a restore, it
-// returns only failed uploads, which no cluster has ever needed. nowMS may be
-// later than log time. The IDs in skip are left out.
+// time to which a restore can go back. Soon after a restore, a file also
+// waits for [RestoreGrace], unless it is a failed upload, which no cluster has
+// ever needed. nowMS may be later than log time. The IDs in skip are left out.
 func (v *View) DeletableFiles(oldestMS, nowMS int64, skip map[string]bool) ([]string, error) {
 	if !isOlder(v.meta.ResetTimeMs, nowMS, RestoreGrace.Milliseconds()) {
-		return v.appendFiles(nil, listQueuedFiles, 0, 1, skip), v.err
+		// Each file has its own wait, because a node without a volume restores
+		// at each start.
+		limitMS := min(oldestMS, nowMS-RestoreGrace.Milliseconds())
+		return v.appendFiles(nil, listQueuedFiles, 0, max(limitMS, 1), skip), v.err
 	}
 	return v.filesBefore(listQueuedFiles, oldestMS, nowMS, skip), v.err
 }

@@ -192,9 +192,9 @@ const (
 	// UploadLifetime is the time after its reservation at which a file expires,
 	// unless it is used.
 	UploadLifetime = 24 * time.Hour
-	// RestoreGrace is the time for which no bytes are deleted after a restore,
-	// and for which an object without a record is kept. The restore may be a
-	// mistake, and the earlier cluster may still need the bytes.
+	// RestoreGrace is the time after a restore for which the files of the
+	// restored state are kept, and for which an object without a record is kept.
+	// The restore may be a mistake, and the earlier cluster may need the bytes.
 	RestoreGrace = 7 * 24 * time.Hour
 )
 
