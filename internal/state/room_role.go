@@ -39,6 +39,15 @@ func roleOf(rec *fsmpb.Room, account uint64, m *fsmpb.Member) Role {
 	}
 }
 
+// Role returns the role of an account in a room, also if the room hides it.
+func (v *View) Role(account, room uint64) (Role, error) {
+	rec := v.room(room)
+	if rec == nil {
+		return RoleNone, v.err
+	}
+	return roleOf(rec, account, v.member(account, room)), v.err
+}
+
 // setRole invites, removes, bans, silences or promotes an account, or makes it
 // the owner.
 func (t *tx) setRole(c *SetRole) *Result {

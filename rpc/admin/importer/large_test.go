@@ -113,21 +113,24 @@ func TestImport_LargeRoomReaders(t *testing.T) {
 		})
 	})
 
-	t.Run("reader between two batches", func(t *testing.T) {
-		synctest.Test(t, func(t *testing.T) {
-			cluster := watchedCluster(t, func(c *chattest.Cluster, resp *adminpb.ImportMessagesResponse) {
-				if resp.Added == maxBatchMessages {
-					must.Get(c.Leader().Admin().SetRole(t.Context(),
-						&adminpb.SetRoleRequest{RoomId: resp.RoomId, User: "eve", Role: chatpb.MemberRole_MEMBER_ROLE_MEMBER}))
-				}
-			})
-			file := roomLines(room, "first", members...) + "\n"
-			expectImport(t, cluster, file+roomLines(`"room":"other"`, "x", "eve"), Options{}, "2 0")
+	// A room with more readers than a batch has messages is compared less often.
+	for readers, batches := range map[int]int{len(members): 1, maxBatchMessages + 1: 2} {
+		t.Run(fmt.Sprint("new reader beside ", readers), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				cluster := watchedCluster(t, func(c *chattest.Cluster, resp *adminpb.ImportMessagesResponse) {
+					if resp.Added == maxBatchMessages {
+						must.Get(c.Leader().Admin().SetRole(t.Context(),
+							&adminpb.SetRoleRequest{RoomId: resp.RoomId, User: "eve", Role: chatpb.MemberRole_MEMBER_ROLE_MEMBER}))
+					}
+				})
+				file := roomLines(room, "first", manyUsers(readers)...) + "\n"
+				expectImport(t, cluster, file+roomLines(`"room":"other"`, "x", "eve"), Options{}, "2 0")
 
-			list, _, _ := strings.Cut(file, "\n")
-			s, err := importText(t, cluster, list+"\n"+messageLines(room, maxBatchMessages+1), Options{})
-			assert.Contains(t, fmt.Sprint(err), `["eve"]`)
-			assert.Equal(t, maxBatchMessages, s.Added)
+				list, _, _ := strings.Cut(file, "\n")
+				s, err := importText(t, cluster, list+"\n"+messageLines(room, batches*maxBatchMessages+1), Options{})
+				assert.Contains(t, fmt.Sprint(err), `["eve"]`)
+				assert.Equal(t, batches*maxBatchMessages, s.Added)
+			})
 		})
-	})
+	}
 }

@@ -24,14 +24,12 @@ import (
 //
 // A shorter list can only make the cluster reject more. After such a rejection,
 // the importer itself compares the readers with the whole list, and sends the
-// request again with the ID of the room.
+// request again with the ID of the room. It compares them again after as many
+// messages as the room has readers, so that the work stays linear.
 
 const (
 	// maxListedMembers is the length of the list in a request.
 	maxListedMembers = 100
-	// maxComparedReaders limits the average work for a batch of messages. A room
-	// with twice as many readers is compared before each second batch.
-	maxComparedReaders = 32_000
 	// maxFallbackMembers is the length of a list that fits beside a full batch.
 	maxFallbackMembers = 10_000
 	// maxNamedUsers is the largest number of names in an error.
@@ -43,8 +41,8 @@ const (
 // comparedRoom is a private room in which the importer has found only listed
 // readers. Only the worker of the room uses it.
 type comparedRoom struct {
-	id      string
-	readers int // decreases by maxComparedReaders with each batch of messages
+	id           string
+	messagesLeft int // until the next comparison
 }
 
 // listReaders lets the cluster check that a batch shows its messages to nobody
@@ -94,8 +92,8 @@ func (im *importer) importBatch(ctx context.Context, b *batch) (*adminpb.ImportM
 		return resp, err
 	}
 
-	known.readers -= maxComparedReaders
-	if known.readers > 0 && len(b.joining) == 0 {
+	if known.messagesLeft > 0 && len(b.joining) == 0 {
+		known.messagesLeft -= len(b.request.Messages)
 		return im.call(ctx, withRoomID(b.request, known.id))
 	}
 
@@ -114,7 +112,7 @@ func (im *importer) importBatch(ctx context.Context, b *batch) (*adminpb.ImportM
 		return nil, err
 	}
 	if len(b.joining) == 0 { // later batches do not list these users
-		*known = comparedRoom{id: id, readers: readers}
+		*known = comparedRoom{id: id, messagesLeft: readers - len(b.request.Messages)}
 	}
 	return im.call(ctx, withRoomID(b.request, id))
 }

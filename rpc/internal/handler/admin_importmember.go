@@ -103,22 +103,14 @@ func (c *importCall) compareReaders(v *state.View, room state.Room) (missing []s
 }
 
 // isReader reports whether a user is a member of a room, or is invited to it.
-func isReader(v *state.View, room uint64, name string) (found bool, err error) {
+func isReader(v *state.View, room uint64, name string) (bool, error) {
 	account, err := v.AccountID(name)
 	if account == 0 {
 		return false, err
 	}
 
-	for _, role := range readerRoles {
-		_, err = v.Members(room, account-1, role, 1, func(m state.Member) bool {
-			found = m.Name == name
-			return false
-		})
-		if found || err != nil {
-			break
-		}
-	}
-	return found, err
+	role, err := v.Role(account, room)
+	return role >= state.RoleInvited, err
 }
 
 // findUnlisted returns some of the readers of a room who are not listed, sorted by
