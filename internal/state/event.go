@@ -55,6 +55,9 @@ const (
 	// again. Object is a bool, which is true if it is archived. Only Account
 	// receives this event, and no sink does.
 	ArchiveChanged
+	// SavedChanged: Account has saved a message, or has removed one from its
+	// saved messages. Only Account receives this event, and no sink does.
+	SavedChanged
 	// SessionEnded: Session of Account ended. The event ends the streams of the
 	// session. It is not stored and not sent to clients.
 	SessionEnded
@@ -74,7 +77,8 @@ const (
 // other members of the room.
 func (k Kind) Private() bool {
 	switch k {
-	case MarkerMoved, MessagesHidden, SessionEnded, SettingsChanged, AccountChanged, BlocksChanged, ArchiveChanged:
+	case MarkerMoved, MessagesHidden, SessionEnded, SettingsChanged, AccountChanged, BlocksChanged, ArchiveChanged,
+		SavedChanged:
 		return true
 	default:
 		return false

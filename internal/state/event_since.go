@@ -511,6 +511,8 @@ func (v *View) accountEvents(account uint64, from Position, n int) (events []Eve
 		case *fsmpb.AccountEvent_Account:
 			e.Kind = AccountChanged
 			e.Object, _, _ = v.Account(account) // v.err has the error
+		case *fsmpb.AccountEvent_Saved:
+			e.Kind = SavedChanged
 		case *fsmpb.AccountEvent_Membership:
 			e = v.changeEvent(account, c.Membership, p, newMemberChange(account))
 		case *fsmpb.AccountEvent_Archived:

@@ -119,7 +119,7 @@ func (c *clientState) add(events []Event) {
 		}
 
 		switch e.Kind {
-		case SettingsChanged, BlocksChanged:
+		case SettingsChanged, BlocksChanged, SavedChanged:
 			c.private[fmt.Sprint(e.Kind, e.Room)] = fmt.Sprint(e.Position, e.Object)
 			if e.Parent != 0 {
 				c.discardThreads(e.Room)

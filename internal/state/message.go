@@ -88,6 +88,7 @@ func (t *tx) addMessage(a *access, c *SendMessage) *Result {
 			t.confirmFollow(a)
 		}
 		t.addFollowers(a.room, a.rec.LastSeq, msg.Mentions...)
+		t.addDirectFollowers(a)
 	}
 	hasUnread := a.member.ReadSeq < a.rec.LastSeq || a.member.ReadEdit != a.rec.LastEdit
 	if t.batch.hasSinks && isMember && hasUnread {
@@ -586,28 +587,6 @@ func (t *tx) pinMessage(c *PinMessage) *Result {
 		m.PinTimeMs = 0
 	}
 	return t.recordMessage(m, nil)
-}
-
-// saveMessage saves a message for the actor, or removes it from the saved ones.
-func (t *tx) saveMessage(c *SaveMessage) *Result {
-	k := savedKey(t.account, c.Room, c.Seq)
-	if t.has(k) != c.Remove {
-		return &Result{Room: c.Room, Seq: c.Seq} // no change
-	}
-	if c.Remove {
-		t.remove(k)
-		return &Result{Room: c.Room, Seq: c.Seq}
-	}
-
-	if _, r := t.openExistingMessage(c.Room, c.Seq); r != nil {
-		return r
-	}
-	if t.countEntries(savedPrefix(t.account), MaxSaved) == MaxSaved {
-		return limitReached("you can save at most %d messages; remove a saved message first", MaxSaved)
-	}
-
-	t.set(k, nil)
-	return &Result{Room: c.Room, Seq: c.Seq}
 }
 
 // hideMessages hides messages from the actor. Other members still see them.

@@ -76,6 +76,22 @@ func (t *tx) addFollowers(thread, readSeq uint64, accounts ...uint64) {
 	}
 }
 
+// addDirectFollowers makes both users of a direct room follow a thread that
+// gets a reply, because each reply is meant for the other user. A user who has
+// stopped following the thread is left alone.
+func (t *tx) addDirectFollowers(thread *access) {
+	if t.batch.meta.Level < 3 || thread.parent.Kind != DirectRoom {
+		return
+	}
+
+	for _, account := range thread.parent.Pair {
+		hasFollowed := t.follower(account, thread.room).Index != 0
+		if !hasFollowed && !t.blocks(account, t.account) {
+			t.addFollowers(thread.room, thread.rec.LastSeq, account)
+		}
+	}
+}
+
 // followThread makes an account follow a thread that it does not follow yet.
 func (t *tx) followThread(a *access, readSeq uint64, settings *NotificationSettings) {
 	if !t.takeFollowSlot(a) {
@@ -232,6 +248,16 @@ func (v *View) ThreadReply(e *Event) (reply Message, ok bool, err error) {
 		return reply, false, v.err
 	}
 	return newMessage(root.Thread, seq, m, v.accountName), true, v.err
+}
+
+// ThreadMarker returns the read marker of an account in a thread. It returns 0
+// if the account has never followed the thread, or if the viewer may not see
+// the marker.
+func (w *Viewer) ThreadMarker(account, thread uint64) (uint64, error) {
+	if _, sees, err := w.SeesSignal(account, thread, true); !sees {
+		return 0, err
+	}
+	return w.view.follower(account, thread).ReadSeq, w.view.err
 }
 
 // Parent returns the room whose members and rules apply to a room: the parent

@@ -136,6 +136,7 @@ func (m *model) postMessage(p *PostMessage, r *Result) fsmpb.Reason {
 	room.messages = append(room.messages, msg)
 	r.Seq = uint64(len(room.messages))
 	room.addFollowers(r.Seq-1, append([]uint64{sender}, msg.mentions...)...)
+	room.addDirectFollowers(r.Seq-1, sender)
 
 	if sender == 0 {
 		return 0

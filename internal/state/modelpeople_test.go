@@ -37,7 +37,20 @@ func (r *modelRoom) addFollowers(read uint64, accounts ...uint64) {
 		if m := r.member(a); m.role == RoleNone {
 			m.role = RoleMember
 			m.level = 0
+			m.hasFollowed = true
 			m.markRead(read)
+		}
+	}
+}
+
+// addDirectFollowers has an effect only on the threads of direct rooms.
+func (r *modelRoom) addDirectFollowers(read, sender uint64) {
+	if r.parent == nil || !r.isDirect() {
+		return
+	}
+	for account := range r.parent.members {
+		if r.role(account) >= RoleReader && !r.member(account).hasFollowed && !r.accounts[account].blocks[sender] {
+			r.addFollowers(read, account)
 		}
 	}
 }

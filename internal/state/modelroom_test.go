@@ -40,6 +40,7 @@ type modelMember struct {
 	added        []uint64 // messages to which an edit has added it since it has read the room
 	level        NotificationLevel
 	marked       bool // as unread
+	hasFollowed  bool // the thread
 	isOnlyAuthor bool // of imported messages, and has never had a role
 	isSuspended  bool // it has RoleNone while its inviter is disabled
 }
@@ -410,6 +411,7 @@ func (m *model) changeRoom(account uint64, payload proto.Message, r *Result) fsm
 		m.setContent(room, &msg, p)
 		room.messages = append(room.messages, msg)
 		room.addFollowers(last, append([]uint64{account}, msg.mentions...)...)
+		room.addDirectFollowers(last, account)
 		member.markRead(last + 1)
 		member.marked = false
 		r.Seq = last + 1

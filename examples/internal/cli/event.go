@@ -366,7 +366,7 @@ func changeObject(e client.Event, r client.Room) map[string]any {
 		return profileObject(e.Account)
 	case client.ArchiveChanged:
 		return map[string]any{"conversation": placeName(r), "archived": e.Room.Archived}
-	case client.BlocksChanged:
+	case client.BlocksChanged, client.SavedChanged:
 		return nil
 	default:
 		return map[string]any{"conversation": placeName(r), "numbers": e.Seqs}

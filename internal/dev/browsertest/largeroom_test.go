@@ -62,7 +62,7 @@ func (r *largeRoom) sendAsNewcomer(d client.Draft) uint64 {
 // unsharedEvents are the kinds of events that only one user or a sink receives,
 // or that no large room has.
 var unsharedEvents = []string{
-	"messagesHidden", "settingsChanged", "accountChanged", "blocksChanged", "archiveChanged",
+	"messagesHidden", "settingsChanged", "accountChanged", "blocksChanged", "archiveChanged", "savedChanged",
 	"messageReported", "accountDeleted", "eventsSkipped",
 }
 

@@ -320,6 +320,8 @@ func toEvent(e *state.Event, cursor string) *chatpb.Event {
 		out.Kind = &chatpb.Event_AccountChanged{AccountChanged: toOwnAccount(e.Object.(state.Account))}
 	case state.BlocksChanged:
 		out.Kind = &chatpb.Event_BlocksChanged{BlocksChanged: &chatpb.BlocksChanged{}}
+	case state.SavedChanged:
+		out.Kind = &chatpb.Event_SavedChanged{SavedChanged: &chatpb.SavedChanged{}}
 	case state.ArchiveChanged:
 		out.Kind = &chatpb.Event_ArchiveChanged{
 			ArchiveChanged: &chatpb.ArchiveChanged{RoomId: room, Archived: e.Object.(bool)},

@@ -160,6 +160,7 @@ func TestConversions_Complete(t *testing.T) {
 		state.AccountChanged:  {"Position", "Restricted", "IsReadReceipt", "AccountOnly", "Imported", "Room", "Parent", "Account", "Name", "Seq", "Seqs", "Text", "Offset", "Session"},
 		state.ArchiveChanged:  {"Position", "Restricted", "IsReadReceipt", "AccountOnly", "Imported", "Parent", "Account", "Name", "Seq", "Seqs", "Text", "Offset", "Session"},
 		state.BlocksChanged:   {"Position", "Restricted", "IsReadReceipt", "AccountOnly", "Imported", "Room", "Parent", "Account", "Name", "Seq", "Seqs", "Text", "Offset", "Session"},
+		state.SavedChanged:    {"Position", "Restricted", "IsReadReceipt", "AccountOnly", "Imported", "Room", "Parent", "Account", "Name", "Seq", "Seqs", "Text", "Offset", "Session"},
 	} {
 		e := newFilledEvent(t, kind)
 		unset := []string{"raftchat.v1.Event.room", "raftchat.v1.Event.user"}

@@ -381,12 +381,15 @@ func (s roomService) ListMembers(
 		if !mayList {
 			return 0, chaterr.ErrNotMember
 		}
-		if room.Kind == state.Thread {
-			return 0, chaterr.ErrNoSuchRoom
-		}
 
-		caller, _, _ := v.Account(callerFromContext(ctx).Account) // SearchMembers returns the error
-		return s.viewerOf(ctx, v).SearchMembers(id, above, state.Role(r.Role), limit, query, func(m state.Member) bool {
+		// SearchMembers returns the errors of these reads.
+		parent, _ := v.Parent(id)
+		caller, _, _ := v.Account(callerFromContext(ctx).Account)
+		viewer := s.viewerOf(ctx, v)
+		return viewer.SearchMembers(parent, above, state.Role(r.Role), limit, query, func(m state.Member) bool {
+			if room.Kind == state.Thread {
+				m.ReadSeq, _ = viewer.ThreadMarker(m.Account, id)
+			}
 			if !isMember || caller.Privacy.HideReadMarkers || v.IsBlockedBy(caller.ID, m.Account) {
 				m.ReadSeq = 0
 			}

@@ -168,10 +168,6 @@ func (c roomCall) wantThreadRejection(name string, kind state.RoomKind, role sta
 	switch method, _, _ := strings.Cut(name, ","); method {
 	case "UpdateRoom", "DeleteRoom", "SetRole", "JoinRoom", "LeaveRoom", "ArchiveRoom":
 		return codes.NotFound, "NO_SUCH_ROOM"
-	case "ListMembers":
-		if role >= state.RoleReader {
-			return codes.NotFound, "NO_SUCH_ROOM"
-		}
 	}
 	c.lowest = max(c.lowest, state.RoleReader)
 	return c.wantRejection(name, kind, role)
