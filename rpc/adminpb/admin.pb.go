@@ -2358,7 +2358,7 @@ var File_raftchat_admin_v1_admin_proto protoreflect.FileDescriptor
 
 const file_raftchat_admin_v1_admin_proto_rawDesc = "" +
 	"\n" +
-	"\x1draftchat/admin/v1/admin.proto\x12\x11raftchat.admin.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x19raftchat/v1/account.proto\x1a\x19raftchat/v1/cluster.proto\x1a\x19raftchat/v1/message.proto\x1a\x19raftchat/v1/profile.proto\x1a\x16raftchat/v1/room.proto\"\x98\x02\n" +
+	"\x1draftchat/admin/v1/admin.proto\x12\x11raftchat.admin.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x19raftchat/v1/account.proto\x1a\x19raftchat/v1/cluster.proto\x1a\x19raftchat/v1/message.proto\x1a\x18raftchat/v1/method.proto\x1a\x19raftchat/v1/profile.proto\x1a\x16raftchat/v1/room.proto\"\x98\x02\n" +
 	"\x0eManagedAccount\x12.\n" +
 	"\aaccount\x18\x01 \x01(\v2\x14.raftchat.v1.AccountR\aaccount\x12\x1a\n" +
 	"\bdisabled\x18\x02 \x01(\bR\bdisabled\x12!\n" +
@@ -2530,26 +2530,26 @@ const file_raftchat_admin_v1_admin_proto_rawDesc = "" +
 	"\rbackup_window\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\fbackupWindow\"\x12\n" +
 	"\x10ListSinksRequest\"B\n" +
 	"\x11ListSinksResponse\x12-\n" +
-	"\x05sinks\x18\x01 \x03(\v2\x17.raftchat.admin.v1.SinkR\x05sinks2\xf6\f\n" +
-	"\fAdminService\x12_\n" +
-	"\fListAccounts\x12&.raftchat.admin.v1.ListAccountsRequest\x1a'.raftchat.admin.v1.ListAccountsResponse\x12t\n" +
-	"\x13ListLargestAccounts\x12-.raftchat.admin.v1.ListLargestAccountsRequest\x1a..raftchat.admin.v1.ListLargestAccountsResponse\x12b\n" +
-	"\rCreateAccount\x12'.raftchat.admin.v1.CreateAccountRequest\x1a(.raftchat.admin.v1.CreateAccountResponse\x12b\n" +
-	"\rUpdateAccount\x12'.raftchat.admin.v1.UpdateAccountRequest\x1a(.raftchat.admin.v1.UpdateAccountResponse\x12\\\n" +
-	"\vCreateToken\x12%.raftchat.admin.v1.CreateTokenRequest\x1a&.raftchat.admin.v1.CreateTokenResponse\x12b\n" +
-	"\rDeleteAccount\x12'.raftchat.admin.v1.DeleteAccountRequest\x1a(.raftchat.admin.v1.DeleteAccountResponse\x12\\\n" +
-	"\vReleaseName\x12%.raftchat.admin.v1.ReleaseNameRequest\x1a&.raftchat.admin.v1.ReleaseNameResponse\x12V\n" +
-	"\tListRooms\x12#.raftchat.admin.v1.ListRoomsRequest\x1a$.raftchat.admin.v1.ListRoomsResponse\x12\\\n" +
-	"\vListMembers\x12%.raftchat.admin.v1.ListMembersRequest\x1a&.raftchat.admin.v1.ListMembersResponse\x12P\n" +
-	"\aSetRole\x12!.raftchat.admin.v1.SetRoleRequest\x1a\".raftchat.admin.v1.SetRoleResponse\x12Y\n" +
+	"\x05sinks\x18\x01 \x03(\v2\x17.raftchat.admin.v1.SinkR\x05sinks2\xed\r\n" +
+	"\fAdminService\x12f\n" +
+	"\fListAccounts\x12&.raftchat.admin.v1.ListAccountsRequest\x1a'.raftchat.admin.v1.ListAccountsResponse\"\x05\x88\xe1\xfd\x06\x01\x12{\n" +
+	"\x13ListLargestAccounts\x12-.raftchat.admin.v1.ListLargestAccountsRequest\x1a..raftchat.admin.v1.ListLargestAccountsResponse\"\x05\x88\xe1\xfd\x06\x01\x12i\n" +
+	"\rCreateAccount\x12'.raftchat.admin.v1.CreateAccountRequest\x1a(.raftchat.admin.v1.CreateAccountResponse\"\x05\x88\xe1\xfd\x06\x03\x12i\n" +
+	"\rUpdateAccount\x12'.raftchat.admin.v1.UpdateAccountRequest\x1a(.raftchat.admin.v1.UpdateAccountResponse\"\x05\x88\xe1\xfd\x06\x03\x12c\n" +
+	"\vCreateToken\x12%.raftchat.admin.v1.CreateTokenRequest\x1a&.raftchat.admin.v1.CreateTokenResponse\"\x05\x88\xe1\xfd\x06\x03\x12i\n" +
+	"\rDeleteAccount\x12'.raftchat.admin.v1.DeleteAccountRequest\x1a(.raftchat.admin.v1.DeleteAccountResponse\"\x05\x88\xe1\xfd\x06\x03\x12c\n" +
+	"\vReleaseName\x12%.raftchat.admin.v1.ReleaseNameRequest\x1a&.raftchat.admin.v1.ReleaseNameResponse\"\x05\x88\xe1\xfd\x06\x03\x12]\n" +
+	"\tListRooms\x12#.raftchat.admin.v1.ListRoomsRequest\x1a$.raftchat.admin.v1.ListRoomsResponse\"\x05\x88\xe1\xfd\x06\x01\x12c\n" +
+	"\vListMembers\x12%.raftchat.admin.v1.ListMembersRequest\x1a&.raftchat.admin.v1.ListMembersResponse\"\x05\x88\xe1\xfd\x06\x01\x12W\n" +
+	"\aSetRole\x12!.raftchat.admin.v1.SetRoleRequest\x1a\".raftchat.admin.v1.SetRoleResponse\"\x05\x88\xe1\xfd\x06\x03\x12`\n" +
 	"\n" +
-	"DeleteRoom\x12$.raftchat.admin.v1.DeleteRoomRequest\x1a%.raftchat.admin.v1.DeleteRoomResponse\x12e\n" +
-	"\x0eDeleteMessages\x12(.raftchat.admin.v1.DeleteMessagesRequest\x1a).raftchat.admin.v1.DeleteMessagesResponse\x12\\\n" +
-	"\vListReports\x12%.raftchat.admin.v1.ListReportsRequest\x1a&.raftchat.admin.v1.ListReportsResponse\x12b\n" +
-	"\rResolveReport\x12'.raftchat.admin.v1.ResolveReportRequest\x1a(.raftchat.admin.v1.ResolveReportResponse\x12\\\n" +
-	"\vGetSettings\x12%.raftchat.admin.v1.GetSettingsRequest\x1a&.raftchat.admin.v1.GetSettingsResponse\x12e\n" +
-	"\x0eUpdateSettings\x12(.raftchat.admin.v1.UpdateSettingsRequest\x1a).raftchat.admin.v1.UpdateSettingsResponse\x12V\n" +
-	"\tListSinks\x12#.raftchat.admin.v1.ListSinksRequest\x1a$.raftchat.admin.v1.ListSinksResponseB&Z$example.com/chat/rpc/adminpb;adminpbb\x06proto3"
+	"DeleteRoom\x12$.raftchat.admin.v1.DeleteRoomRequest\x1a%.raftchat.admin.v1.DeleteRoomResponse\"\x05\x88\xe1\xfd\x06\x03\x12l\n" +
+	"\x0eDeleteMessages\x12(.raftchat.admin.v1.DeleteMessagesRequest\x1a).raftchat.admin.v1.DeleteMessagesResponse\"\x05\x88\xe1\xfd\x06\x03\x12c\n" +
+	"\vListReports\x12%.raftchat.admin.v1.ListReportsRequest\x1a&.raftchat.admin.v1.ListReportsResponse\"\x05\x88\xe1\xfd\x06\x01\x12i\n" +
+	"\rResolveReport\x12'.raftchat.admin.v1.ResolveReportRequest\x1a(.raftchat.admin.v1.ResolveReportResponse\"\x05\x88\xe1\xfd\x06\x03\x12c\n" +
+	"\vGetSettings\x12%.raftchat.admin.v1.GetSettingsRequest\x1a&.raftchat.admin.v1.GetSettingsResponse\"\x05\x88\xe1\xfd\x06\x01\x12l\n" +
+	"\x0eUpdateSettings\x12(.raftchat.admin.v1.UpdateSettingsRequest\x1a).raftchat.admin.v1.UpdateSettingsResponse\"\x05\x88\xe1\xfd\x06\x03\x12]\n" +
+	"\tListSinks\x12#.raftchat.admin.v1.ListSinksRequest\x1a$.raftchat.admin.v1.ListSinksResponse\"\x05\x88\xe1\xfd\x06\x01B&Z$example.com/chat/rpc/adminpb;adminpbb\x06proto3"
 
 var (
 	file_raftchat_admin_v1_admin_proto_rawDescOnce sync.Once

@@ -1214,7 +1214,7 @@ var File_raftchat_admin_v1_cluster_proto protoreflect.FileDescriptor
 
 const file_raftchat_admin_v1_cluster_proto_rawDesc = "" +
 	"\n" +
-	"\x1fraftchat/admin/v1/cluster.proto\x12\x11raftchat.admin.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x19raftchat/v1/cluster.proto\"\xea\x04\n" +
+	"\x1fraftchat/admin/v1/cluster.proto\x12\x11raftchat.admin.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x19raftchat/v1/cluster.proto\x1a\x18raftchat/v1/method.proto\"\xea\x04\n" +
 	"\rClusterStatus\x12\x17\n" +
 	"\anode_id\x18\x01 \x01(\tR\x06nodeId\x12\x1d\n" +
 	"\n" +
@@ -1297,15 +1297,15 @@ const file_raftchat_admin_v1_cluster_proto_rawDesc = "" +
 	"\x18STEP_ACTION_BECOME_VOTER\x10\x01\x12\x1e\n" +
 	"\x1aSTEP_ACTION_BECOME_STANDBY\x10\x02\x12\x1d\n" +
 	"\x19STEP_ACTION_BECOME_LEADER\x10\x03\x12\x1d\n" +
-	"\x19STEP_ACTION_LEAVE_CLUSTER\x10\x042\xcd\x04\n" +
-	"\x0eClusterService\x12V\n" +
-	"\tGetStatus\x12#.raftchat.admin.v1.GetStatusRequest\x1a$.raftchat.admin.v1.GetStatusResponse\x12S\n" +
-	"\bDiagnose\x12\".raftchat.admin.v1.DiagnoseRequest\x1a#.raftchat.admin.v1.DiagnoseResponse\x12b\n" +
-	"\rRemoveServers\x12'.raftchat.admin.v1.RemoveServersRequest\x1a(.raftchat.admin.v1.RemoveServersResponse\x12\\\n" +
-	"\vKeepServers\x12%.raftchat.admin.v1.KeepServersRequest\x1a&.raftchat.admin.v1.KeepServersResponse\x12q\n" +
-	"\x12TransferLeadership\x12,.raftchat.admin.v1.TransferLeadershipRequest\x1a-.raftchat.admin.v1.TransferLeadershipResponse\x12Y\n" +
+	"\x19STEP_ACTION_LEAVE_CLUSTER\x10\x042\xf7\x04\n" +
+	"\x0eClusterService\x12]\n" +
+	"\tGetStatus\x12#.raftchat.admin.v1.GetStatusRequest\x1a$.raftchat.admin.v1.GetStatusResponse\"\x05\x88\xe1\xfd\x06\x01\x12Z\n" +
+	"\bDiagnose\x12\".raftchat.admin.v1.DiagnoseRequest\x1a#.raftchat.admin.v1.DiagnoseResponse\"\x05\x88\xe1\xfd\x06\x02\x12i\n" +
+	"\rRemoveServers\x12'.raftchat.admin.v1.RemoveServersRequest\x1a(.raftchat.admin.v1.RemoveServersResponse\"\x05\x88\xe1\xfd\x06\x03\x12c\n" +
+	"\vKeepServers\x12%.raftchat.admin.v1.KeepServersRequest\x1a&.raftchat.admin.v1.KeepServersResponse\"\x05\x88\xe1\xfd\x06\x03\x12x\n" +
+	"\x12TransferLeadership\x12,.raftchat.admin.v1.TransferLeadershipRequest\x1a-.raftchat.admin.v1.TransferLeadershipResponse\"\x05\x88\xe1\xfd\x06\x03\x12`\n" +
 	"\n" +
-	"RaiseLevel\x12$.raftchat.admin.v1.RaiseLevelRequest\x1a%.raftchat.admin.v1.RaiseLevelResponseB&Z$example.com/chat/rpc/adminpb;adminpbb\x06proto3"
+	"RaiseLevel\x12$.raftchat.admin.v1.RaiseLevelRequest\x1a%.raftchat.admin.v1.RaiseLevelResponse\"\x05\x88\xe1\xfd\x06\x03B&Z$example.com/chat/rpc/adminpb;adminpbb\x06proto3"
 
 var (
 	file_raftchat_admin_v1_cluster_proto_rawDescOnce sync.Once

@@ -2939,7 +2939,7 @@ var File_raftchat_admin_v1_host_proto protoreflect.FileDescriptor
 
 const file_raftchat_admin_v1_host_proto_rawDesc = "" +
 	"\n" +
-	"\x1craftchat/admin/v1/host.proto\x12\x11raftchat.admin.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x19raftchat/v1/account.proto\x1a\x19raftchat/v1/message.proto\x1a\x19raftchat/v1/profile.proto\x1a\x16raftchat/v1/room.proto\"\xd8\x01\n" +
+	"\x1craftchat/admin/v1/host.proto\x12\x11raftchat.admin.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x19raftchat/v1/account.proto\x1a\x19raftchat/v1/message.proto\x1a\x18raftchat/v1/method.proto\x1a\x19raftchat/v1/profile.proto\x1a\x16raftchat/v1/room.proto\"\xd8\x01\n" +
 	"\x11EnsureUserRequest\x12!\n" +
 	"\foperation_id\x18\x01 \x01(\tR\voperationId\x12\x12\n" +
 	"\x04user\x18\x02 \x01(\tR\x04user\x12!\n" +
@@ -3183,26 +3183,27 @@ const file_raftchat_admin_v1_host_proto_rawDesc = "" +
 	"\x1cIMPORT_NOTE_KIND_UNSPECIFIED\x10\x00\x12\x1c\n" +
 	"\x18IMPORT_NOTE_KIND_CLEANED\x10\x01\x12\x1a\n" +
 	"\x16IMPORT_NOTE_KIND_EMPTY\x10\x02\x12\x1d\n" +
-	"\x19IMPORT_NOTE_KIND_REJECTED\x10\x032\xaf\t\n" +
-	"\vHostService\x12Y\n" +
+	"\x19IMPORT_NOTE_KIND_REJECTED\x10\x032\x8a\n" +
 	"\n" +
-	"EnsureUser\x12$.raftchat.admin.v1.EnsureUserRequest\x1a%.raftchat.admin.v1.EnsureUserResponse\x12Y\n" +
+	"\vHostService\x12`\n" +
 	"\n" +
-	"EnsureRoom\x12$.raftchat.admin.v1.EnsureRoomRequest\x1a%.raftchat.admin.v1.EnsureRoomResponse\x12S\n" +
-	"\bFindRoom\x12\".raftchat.admin.v1.FindRoomRequest\x1a#.raftchat.admin.v1.FindRoomResponse\x12b\n" +
-	"\rRemoveMembers\x12'.raftchat.admin.v1.RemoveMembersRequest\x1a(.raftchat.admin.v1.RemoveMembersResponse\x12G\n" +
-	"\x04Post\x12\x1e.raftchat.admin.v1.PostRequest\x1a\x1f.raftchat.admin.v1.PostResponse\x12Y\n" +
+	"EnsureUser\x12$.raftchat.admin.v1.EnsureUserRequest\x1a%.raftchat.admin.v1.EnsureUserResponse\"\x05\x88\xe1\xfd\x06\x03\x12`\n" +
 	"\n" +
-	"AppendPost\x12$.raftchat.admin.v1.AppendPostRequest\x1a%.raftchat.admin.v1.AppendPostResponse\x12Y\n" +
+	"EnsureRoom\x12$.raftchat.admin.v1.EnsureRoomRequest\x1a%.raftchat.admin.v1.EnsureRoomResponse\"\x05\x88\xe1\xfd\x06\x03\x12Z\n" +
+	"\bFindRoom\x12\".raftchat.admin.v1.FindRoomRequest\x1a#.raftchat.admin.v1.FindRoomResponse\"\x05\x88\xe1\xfd\x06\x01\x12i\n" +
+	"\rRemoveMembers\x12'.raftchat.admin.v1.RemoveMembersRequest\x1a(.raftchat.admin.v1.RemoveMembersResponse\"\x05\x88\xe1\xfd\x06\x03\x12N\n" +
+	"\x04Post\x12\x1e.raftchat.admin.v1.PostRequest\x1a\x1f.raftchat.admin.v1.PostResponse\"\x05\x88\xe1\xfd\x06\x03\x12`\n" +
 	"\n" +
-	"UpdatePost\x12$.raftchat.admin.v1.UpdatePostRequest\x1a%.raftchat.admin.v1.UpdatePostResponse\x12_\n" +
-	"\fReadMessages\x12&.raftchat.admin.v1.ReadMessagesRequest\x1a'.raftchat.admin.v1.ReadMessagesResponse\x12S\n" +
-	"\bReadFile\x12\".raftchat.admin.v1.ReadFileRequest\x1a#.raftchat.admin.v1.ReadFileResponse\x12e\n" +
-	"\x0eImportMessages\x12(.raftchat.admin.v1.ImportMessagesRequest\x1a).raftchat.admin.v1.ImportMessagesResponse\x12Y\n" +
+	"AppendPost\x12$.raftchat.admin.v1.AppendPostRequest\x1a%.raftchat.admin.v1.AppendPostResponse\"\x05\x88\xe1\xfd\x06\x03\x12`\n" +
 	"\n" +
-	"ImportFile\x12$.raftchat.admin.v1.ImportFileRequest\x1a%.raftchat.admin.v1.ImportFileResponse\x12\\\n" +
-	"\vExportRooms\x12%.raftchat.admin.v1.ExportRoomsRequest\x1a&.raftchat.admin.v1.ExportRoomsResponse\x12\\\n" +
-	"\vExportUsers\x12%.raftchat.admin.v1.ExportUsersRequest\x1a&.raftchat.admin.v1.ExportUsersResponseB&Z$example.com/chat/rpc/adminpb;adminpbb\x06proto3"
+	"UpdatePost\x12$.raftchat.admin.v1.UpdatePostRequest\x1a%.raftchat.admin.v1.UpdatePostResponse\"\x05\x88\xe1\xfd\x06\x03\x12f\n" +
+	"\fReadMessages\x12&.raftchat.admin.v1.ReadMessagesRequest\x1a'.raftchat.admin.v1.ReadMessagesResponse\"\x05\x88\xe1\xfd\x06\x01\x12Z\n" +
+	"\bReadFile\x12\".raftchat.admin.v1.ReadFileRequest\x1a#.raftchat.admin.v1.ReadFileResponse\"\x05\x88\xe1\xfd\x06\x01\x12l\n" +
+	"\x0eImportMessages\x12(.raftchat.admin.v1.ImportMessagesRequest\x1a).raftchat.admin.v1.ImportMessagesResponse\"\x05\x88\xe1\xfd\x06\x04\x12`\n" +
+	"\n" +
+	"ImportFile\x12$.raftchat.admin.v1.ImportFileRequest\x1a%.raftchat.admin.v1.ImportFileResponse\"\x05\x88\xe1\xfd\x06\x04\x12c\n" +
+	"\vExportRooms\x12%.raftchat.admin.v1.ExportRoomsRequest\x1a&.raftchat.admin.v1.ExportRoomsResponse\"\x05\x88\xe1\xfd\x06\x02\x12c\n" +
+	"\vExportUsers\x12%.raftchat.admin.v1.ExportUsersRequest\x1a&.raftchat.admin.v1.ExportUsersResponse\"\x05\x88\xe1\xfd\x06\x02B&Z$example.com/chat/rpc/adminpb;adminpbb\x06proto3"
 
 var (
 	file_raftchat_admin_v1_host_proto_rawDescOnce sync.Once

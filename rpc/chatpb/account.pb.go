@@ -2489,7 +2489,7 @@ var File_raftchat_v1_account_proto protoreflect.FileDescriptor
 
 const file_raftchat_v1_account_proto_rawDesc = "" +
 	"\n" +
-	"\x19raftchat/v1/account.proto\x12\vraftchat.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x19raftchat/v1/message.proto\x1a\x19raftchat/v1/profile.proto\x1a\x16raftchat/v1/room.proto\"\xe2\x03\n" +
+	"\x19raftchat/v1/account.proto\x12\vraftchat.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x19raftchat/v1/message.proto\x1a\x18raftchat/v1/method.proto\x1a\x19raftchat/v1/profile.proto\x1a\x16raftchat/v1/room.proto\"\xe2\x03\n" +
 	"\aAccount\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12;\n" +
 	"\vcreate_time\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\n" +
@@ -2653,25 +2653,24 @@ const file_raftchat_v1_account_proto_rawDesc = "" +
 	"\x1aPRESENCE_STATE_UNSPECIFIED\x10\x00\x12\x1a\n" +
 	"\x16PRESENCE_STATE_OFFLINE\x10\x01\x12\x17\n" +
 	"\x13PRESENCE_STATE_AWAY\x10\x02\x12\x19\n" +
-	"\x15PRESENCE_STATE_ONLINE\x10\x032\xef\n" +
-	"\n" +
-	"\x0eAccountService\x12G\n" +
-	"\bRegister\x12\x1c.raftchat.v1.RegisterRequest\x1a\x1d.raftchat.v1.RegisterResponse\x12>\n" +
-	"\x05Login\x12\x19.raftchat.v1.LoginRequest\x1a\x1a.raftchat.v1.LoginResponse\x12P\n" +
-	"\vCreateGuest\x12\x1f.raftchat.v1.CreateGuestRequest\x1a .raftchat.v1.CreateGuestResponse\x12A\n" +
-	"\x06Logout\x12\x1a.raftchat.v1.LogoutRequest\x1a\x1b.raftchat.v1.LogoutResponse\x12Y\n" +
-	"\x0eChangePassword\x12\".raftchat.v1.ChangePasswordRequest\x1a#.raftchat.v1.ChangePasswordResponse\x12V\n" +
-	"\rDeleteAccount\x12!.raftchat.v1.DeleteAccountRequest\x1a\".raftchat.v1.DeleteAccountResponse\x12V\n" +
-	"\rExportAccount\x12!.raftchat.v1.ExportAccountRequest\x1a\".raftchat.v1.ExportAccountResponse\x12S\n" +
-	"\fListAccounts\x12 .raftchat.v1.ListAccountsRequest\x1a!.raftchat.v1.ListAccountsResponse\x12V\n" +
-	"\rGetOwnAccount\x12!.raftchat.v1.GetOwnAccountRequest\x1a\".raftchat.v1.GetOwnAccountResponse\x12_\n" +
-	"\x10BatchGetAccounts\x12$.raftchat.v1.BatchGetAccountsRequest\x1a%.raftchat.v1.BatchGetAccountsResponse\x12b\n" +
-	"\x11BatchGetPresences\x12%.raftchat.v1.BatchGetPresencesRequest\x1a&.raftchat.v1.BatchGetPresencesResponse\x12V\n" +
-	"\rUpdateAccount\x12!.raftchat.v1.UpdateAccountRequest\x1a\".raftchat.v1.UpdateAccountResponse\x12S\n" +
-	"\fBlockAccount\x12 .raftchat.v1.BlockAccountRequest\x1a!.raftchat.v1.BlockAccountResponse\x12h\n" +
-	"\x13ListBlockedAccounts\x12'.raftchat.v1.ListBlockedAccountsRequest\x1a(.raftchat.v1.ListBlockedAccountsResponse\x12S\n" +
-	"\fListSessions\x12 .raftchat.v1.ListSessionsRequest\x1a!.raftchat.v1.ListSessionsResponse\x12V\n" +
-	"\rUpdateSession\x12!.raftchat.v1.UpdateSessionRequest\x1a\".raftchat.v1.UpdateSessionResponseB$Z\"example.com/chat/rpc/chatpb;chatpbb\x06proto3"
+	"\x15PRESENCE_STATE_ONLINE\x10\x032\xdf\v\n" +
+	"\x0eAccountService\x12N\n" +
+	"\bRegister\x12\x1c.raftchat.v1.RegisterRequest\x1a\x1d.raftchat.v1.RegisterResponse\"\x05\x88\xe1\xfd\x06\x03\x12E\n" +
+	"\x05Login\x12\x19.raftchat.v1.LoginRequest\x1a\x1a.raftchat.v1.LoginResponse\"\x05\x88\xe1\xfd\x06\x03\x12W\n" +
+	"\vCreateGuest\x12\x1f.raftchat.v1.CreateGuestRequest\x1a .raftchat.v1.CreateGuestResponse\"\x05\x88\xe1\xfd\x06\x03\x12H\n" +
+	"\x06Logout\x12\x1a.raftchat.v1.LogoutRequest\x1a\x1b.raftchat.v1.LogoutResponse\"\x05\x88\xe1\xfd\x06\x03\x12`\n" +
+	"\x0eChangePassword\x12\".raftchat.v1.ChangePasswordRequest\x1a#.raftchat.v1.ChangePasswordResponse\"\x05\x88\xe1\xfd\x06\x03\x12]\n" +
+	"\rDeleteAccount\x12!.raftchat.v1.DeleteAccountRequest\x1a\".raftchat.v1.DeleteAccountResponse\"\x05\x88\xe1\xfd\x06\x03\x12]\n" +
+	"\rExportAccount\x12!.raftchat.v1.ExportAccountRequest\x1a\".raftchat.v1.ExportAccountResponse\"\x05\x88\xe1\xfd\x06\x02\x12Z\n" +
+	"\fListAccounts\x12 .raftchat.v1.ListAccountsRequest\x1a!.raftchat.v1.ListAccountsResponse\"\x05\x88\xe1\xfd\x06\x01\x12]\n" +
+	"\rGetOwnAccount\x12!.raftchat.v1.GetOwnAccountRequest\x1a\".raftchat.v1.GetOwnAccountResponse\"\x05\x88\xe1\xfd\x06\x01\x12f\n" +
+	"\x10BatchGetAccounts\x12$.raftchat.v1.BatchGetAccountsRequest\x1a%.raftchat.v1.BatchGetAccountsResponse\"\x05\x88\xe1\xfd\x06\x01\x12i\n" +
+	"\x11BatchGetPresences\x12%.raftchat.v1.BatchGetPresencesRequest\x1a&.raftchat.v1.BatchGetPresencesResponse\"\x05\x88\xe1\xfd\x06\x01\x12]\n" +
+	"\rUpdateAccount\x12!.raftchat.v1.UpdateAccountRequest\x1a\".raftchat.v1.UpdateAccountResponse\"\x05\x88\xe1\xfd\x06\x03\x12Z\n" +
+	"\fBlockAccount\x12 .raftchat.v1.BlockAccountRequest\x1a!.raftchat.v1.BlockAccountResponse\"\x05\x88\xe1\xfd\x06\x03\x12o\n" +
+	"\x13ListBlockedAccounts\x12'.raftchat.v1.ListBlockedAccountsRequest\x1a(.raftchat.v1.ListBlockedAccountsResponse\"\x05\x88\xe1\xfd\x06\x01\x12Z\n" +
+	"\fListSessions\x12 .raftchat.v1.ListSessionsRequest\x1a!.raftchat.v1.ListSessionsResponse\"\x05\x88\xe1\xfd\x06\x01\x12]\n" +
+	"\rUpdateSession\x12!.raftchat.v1.UpdateSessionRequest\x1a\".raftchat.v1.UpdateSessionResponse\"\x05\x88\xe1\xfd\x06\x03B$Z\"example.com/chat/rpc/chatpb;chatpbb\x06proto3"
 
 var (
 	file_raftchat_v1_account_proto_rawDescOnce sync.Once
@@ -2810,6 +2809,7 @@ func file_raftchat_v1_account_proto_init() {
 		return
 	}
 	file_raftchat_v1_message_proto_init()
+	file_raftchat_v1_method_proto_init()
 	file_raftchat_v1_profile_proto_init()
 	file_raftchat_v1_room_proto_init()
 	file_raftchat_v1_account_proto_msgTypes[9].OneofWrappers = []any{}

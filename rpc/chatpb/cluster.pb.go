@@ -630,7 +630,7 @@ var File_raftchat_v1_cluster_proto protoreflect.FileDescriptor
 
 const file_raftchat_v1_cluster_proto_rawDesc = "" +
 	"\n" +
-	"\x19raftchat/v1/cluster.proto\x12\vraftchat.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x12\n" +
+	"\x19raftchat/v1/cluster.proto\x12\vraftchat.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x18raftchat/v1/method.proto\"\x12\n" +
 	"\x10GetStatusRequest\"\xe2\x02\n" +
 	"\x11GetStatusResponse\x12\x17\n" +
 	"\anode_id\x18\x01 \x01(\tR\x06nodeId\x12%\n" +
@@ -680,10 +680,10 @@ const file_raftchat_v1_cluster_proto_rawDesc = "" +
 	"\rROLE_FOLLOWER\x10\x02\x12\x12\n" +
 	"\x0eROLE_CANDIDATE\x10\x03\x12\x0f\n" +
 	"\vROLE_LEADER\x10\x04\x12\x0f\n" +
-	"\vROLE_FAILED\x10\x052\xae\x01\n" +
-	"\x0eClusterService\x12J\n" +
-	"\tGetStatus\x12\x1d.raftchat.v1.GetStatusRequest\x1a\x1e.raftchat.v1.GetStatusResponse\x12P\n" +
-	"\vGetSettings\x12\x1f.raftchat.v1.GetSettingsRequest\x1a .raftchat.v1.GetSettingsResponseB$Z\"example.com/chat/rpc/chatpb;chatpbb\x06proto3"
+	"\vROLE_FAILED\x10\x052\xbc\x01\n" +
+	"\x0eClusterService\x12Q\n" +
+	"\tGetStatus\x12\x1d.raftchat.v1.GetStatusRequest\x1a\x1e.raftchat.v1.GetStatusResponse\"\x05\x88\xe1\xfd\x06\x01\x12W\n" +
+	"\vGetSettings\x12\x1f.raftchat.v1.GetSettingsRequest\x1a .raftchat.v1.GetSettingsResponse\"\x05\x88\xe1\xfd\x06\x01B$Z\"example.com/chat/rpc/chatpb;chatpbb\x06proto3"
 
 var (
 	file_raftchat_v1_cluster_proto_rawDescOnce sync.Once
@@ -734,6 +734,7 @@ func file_raftchat_v1_cluster_proto_init() {
 	if File_raftchat_v1_cluster_proto != nil {
 		return
 	}
+	file_raftchat_v1_method_proto_init()
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

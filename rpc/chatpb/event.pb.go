@@ -1807,7 +1807,7 @@ var File_raftchat_v1_event_proto protoreflect.FileDescriptor
 
 const file_raftchat_v1_event_proto_rawDesc = "" +
 	"\n" +
-	"\x17raftchat/v1/event.proto\x12\vraftchat.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x19raftchat/v1/account.proto\x1a\x19raftchat/v1/message.proto\x1a\x16raftchat/v1/room.proto\"@\n" +
+	"\x17raftchat/v1/event.proto\x12\vraftchat.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x19raftchat/v1/account.proto\x1a\x19raftchat/v1/message.proto\x1a\x18raftchat/v1/method.proto\x1a\x16raftchat/v1/room.proto\"@\n" +
 	"\x0eConnectRequest\x12.\n" +
 	"\x05sends\x18\x01 \x03(\v2\x18.raftchat.v1.SendRequestR\x05sends\"\x81\x01\n" +
 	"\x0fConnectResponse\x124\n" +
@@ -1915,12 +1915,12 @@ const file_raftchat_v1_event_proto_rawDesc = "" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\"=\n" +
 	"\x0eMessagesHidden\x12\x17\n" +
 	"\aroom_id\x18\x01 \x01(\tR\x06roomId\x12\x12\n" +
-	"\x04seqs\x18\x02 \x03(\x04R\x04seqs2\xf5\x01\n" +
-	"\fEventService\x12L\n" +
-	"\tSubscribe\x12\x1d.raftchat.v1.SubscribeRequest\x1a\x1e.raftchat.v1.SubscribeResponse0\x01\x12H\n" +
-	"\aConnect\x12\x1b.raftchat.v1.ConnectRequest\x1a\x1c.raftchat.v1.ConnectResponse(\x010\x01\x12M\n" +
+	"\x04seqs\x18\x02 \x03(\x04R\x04seqs2\x8a\x02\n" +
+	"\fEventService\x12S\n" +
+	"\tSubscribe\x12\x1d.raftchat.v1.SubscribeRequest\x1a\x1e.raftchat.v1.SubscribeResponse\"\x05\x88\xe1\xfd\x06\x020\x01\x12O\n" +
+	"\aConnect\x12\x1b.raftchat.v1.ConnectRequest\x1a\x1c.raftchat.v1.ConnectResponse\"\x05\x88\xe1\xfd\x06\x04(\x010\x01\x12T\n" +
 	"\n" +
-	"SendSignal\x12\x1e.raftchat.v1.SendSignalRequest\x1a\x1f.raftchat.v1.SendSignalResponseB$Z\"example.com/chat/rpc/chatpb;chatpbb\x06proto3"
+	"SendSignal\x12\x1e.raftchat.v1.SendSignalRequest\x1a\x1f.raftchat.v1.SendSignalResponse\"\x05\x88\xe1\xfd\x06\x05B$Z\"example.com/chat/rpc/chatpb;chatpbb\x06proto3"
 
 var (
 	file_raftchat_v1_event_proto_rawDescOnce sync.Once
@@ -2032,6 +2032,7 @@ func file_raftchat_v1_event_proto_init() {
 	}
 	file_raftchat_v1_account_proto_init()
 	file_raftchat_v1_message_proto_init()
+	file_raftchat_v1_method_proto_init()
 	file_raftchat_v1_room_proto_init()
 	file_raftchat_v1_event_proto_msgTypes[2].OneofWrappers = []any{
 		(*SendOutcome_Receipt)(nil),

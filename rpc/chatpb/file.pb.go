@@ -428,7 +428,7 @@ var File_raftchat_v1_file_proto protoreflect.FileDescriptor
 
 const file_raftchat_v1_file_proto_rawDesc = "" +
 	"\n" +
-	"\x16raftchat/v1/file.proto\x12\vraftchat.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x19raftchat/v1/message.proto\"\x92\x01\n" +
+	"\x16raftchat/v1/file.proto\x12\vraftchat.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x19raftchat/v1/message.proto\x1a\x18raftchat/v1/method.proto\"\x92\x01\n" +
 	"\x11UploadFileRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1d\n" +
 	"\n" +
@@ -457,12 +457,12 @@ const file_raftchat_v1_file_proto_rawDesc = "" +
 	"\x03uri\x18\x01 \x01(\tR\x03uri\x12\x15\n" +
 	"\x03url\x18\x02 \x01(\tB\x03\x80\x01\x01R\x03url\x12;\n" +
 	"\vexpire_time\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\n" +
-	"expireTime2\x96\x02\n" +
-	"\vFileService\x12O\n" +
+	"expireTime2\xab\x02\n" +
+	"\vFileService\x12V\n" +
 	"\n" +
-	"UploadFile\x12\x1e.raftchat.v1.UploadFileRequest\x1a\x1f.raftchat.v1.UploadFileResponse(\x01\x12U\n" +
-	"\fDownloadFile\x12 .raftchat.v1.DownloadFileRequest\x1a!.raftchat.v1.DownloadFileResponse0\x01\x12_\n" +
-	"\x10BatchGetFileURLs\x12$.raftchat.v1.BatchGetFileURLsRequest\x1a%.raftchat.v1.BatchGetFileURLsResponseB$Z\"example.com/chat/rpc/chatpb;chatpbb\x06proto3"
+	"UploadFile\x12\x1e.raftchat.v1.UploadFileRequest\x1a\x1f.raftchat.v1.UploadFileResponse\"\x05\x88\xe1\xfd\x06\x04(\x01\x12\\\n" +
+	"\fDownloadFile\x12 .raftchat.v1.DownloadFileRequest\x1a!.raftchat.v1.DownloadFileResponse\"\x05\x88\xe1\xfd\x06\x020\x01\x12f\n" +
+	"\x10BatchGetFileURLs\x12$.raftchat.v1.BatchGetFileURLsRequest\x1a%.raftchat.v1.BatchGetFileURLsResponse\"\x05\x88\xe1\xfd\x06\x01B$Z\"example.com/chat/rpc/chatpb;chatpbb\x06proto3"
 
 var (
 	file_raftchat_v1_file_proto_rawDescOnce sync.Once
@@ -512,6 +512,7 @@ func file_raftchat_v1_file_proto_init() {
 		return
 	}
 	file_raftchat_v1_message_proto_init()
+	file_raftchat_v1_method_proto_init()
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

@@ -3230,7 +3230,7 @@ var File_raftchat_v1_message_proto protoreflect.FileDescriptor
 
 const file_raftchat_v1_message_proto_rawDesc = "" +
 	"\n" +
-	"\x19raftchat/v1/message.proto\x12\vraftchat.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x19raftchat/v1/profile.proto\"\xba\b\n" +
+	"\x19raftchat/v1/message.proto\x12\vraftchat.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x18raftchat/v1/method.proto\x1a\x19raftchat/v1/profile.proto\"\xba\b\n" +
 	"\aMessage\x12\x17\n" +
 	"\aroom_id\x18\x01 \x01(\tR\x06roomId\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x16\n" +
@@ -3460,26 +3460,25 @@ const file_raftchat_v1_message_proto_rawDesc = "" +
 	"\x05Order\x12\x15\n" +
 	"\x11ORDER_UNSPECIFIED\x10\x00\x12\x16\n" +
 	"\x12ORDER_NEWEST_FIRST\x10\x01\x12\x16\n" +
-	"\x12ORDER_OLDEST_FIRST\x10\x022\xce\n" +
+	"\x12ORDER_OLDEST_FIRST\x10\x022\xbe\v\n" +
+	"\x0eMessageService\x12B\n" +
+	"\x04Send\x12\x18.raftchat.v1.SendRequest\x1a\x19.raftchat.v1.SendResponse\"\x05\x88\xe1\xfd\x06\x03\x12]\n" +
+	"\rAppendMessage\x12!.raftchat.v1.AppendMessageRequest\x1a\".raftchat.v1.AppendMessageResponse\"\x05\x88\xe1\xfd\x06\x03\x12W\n" +
+	"\vStopMessage\x12\x1f.raftchat.v1.StopMessageRequest\x1a .raftchat.v1.StopMessageResponse\"\x05\x88\xe1\xfd\x06\x03\x12Z\n" +
+	"\fListMessages\x12 .raftchat.v1.ListMessagesRequest\x1a!.raftchat.v1.ListMessagesResponse\"\x05\x88\xe1\xfd\x06\x01\x12f\n" +
+	"\x10BatchGetMessages\x12$.raftchat.v1.BatchGetMessagesRequest\x1a%.raftchat.v1.BatchGetMessagesResponse\"\x05\x88\xe1\xfd\x06\x01\x12`\n" +
+	"\x0eSearchMessages\x12\".raftchat.v1.SearchMessagesRequest\x1a#.raftchat.v1.SearchMessagesResponse\"\x05\x88\xe1\xfd\x06\x02\x12]\n" +
+	"\rUpdateMessage\x12!.raftchat.v1.UpdateMessageRequest\x1a\".raftchat.v1.UpdateMessageResponse\"\x05\x88\xe1\xfd\x06\x03\x12`\n" +
+	"\x0eDeleteMessages\x12\".raftchat.v1.DeleteMessagesRequest\x1a#.raftchat.v1.DeleteMessagesResponse\"\x05\x88\xe1\xfd\x06\x03\x12E\n" +
+	"\x05React\x12\x19.raftchat.v1.ReactRequest\x1a\x1a.raftchat.v1.ReactResponse\"\x05\x88\xe1\xfd\x06\x03\x12]\n" +
+	"\rListReactions\x12!.raftchat.v1.ListReactionsRequest\x1a\".raftchat.v1.ListReactionsResponse\"\x05\x88\xe1\xfd\x06\x01\x12T\n" +
 	"\n" +
-	"\x0eMessageService\x12;\n" +
-	"\x04Send\x12\x18.raftchat.v1.SendRequest\x1a\x19.raftchat.v1.SendResponse\x12V\n" +
-	"\rAppendMessage\x12!.raftchat.v1.AppendMessageRequest\x1a\".raftchat.v1.AppendMessageResponse\x12P\n" +
-	"\vStopMessage\x12\x1f.raftchat.v1.StopMessageRequest\x1a .raftchat.v1.StopMessageResponse\x12S\n" +
-	"\fListMessages\x12 .raftchat.v1.ListMessagesRequest\x1a!.raftchat.v1.ListMessagesResponse\x12_\n" +
-	"\x10BatchGetMessages\x12$.raftchat.v1.BatchGetMessagesRequest\x1a%.raftchat.v1.BatchGetMessagesResponse\x12Y\n" +
-	"\x0eSearchMessages\x12\".raftchat.v1.SearchMessagesRequest\x1a#.raftchat.v1.SearchMessagesResponse\x12V\n" +
-	"\rUpdateMessage\x12!.raftchat.v1.UpdateMessageRequest\x1a\".raftchat.v1.UpdateMessageResponse\x12Y\n" +
-	"\x0eDeleteMessages\x12\".raftchat.v1.DeleteMessagesRequest\x1a#.raftchat.v1.DeleteMessagesResponse\x12>\n" +
-	"\x05React\x12\x19.raftchat.v1.ReactRequest\x1a\x1a.raftchat.v1.ReactResponse\x12V\n" +
-	"\rListReactions\x12!.raftchat.v1.ListReactionsRequest\x1a\".raftchat.v1.ListReactionsResponse\x12M\n" +
-	"\n" +
-	"PinMessage\x12\x1e.raftchat.v1.PinMessageRequest\x1a\x1f.raftchat.v1.PinMessageResponse\x12P\n" +
-	"\vSaveMessage\x12\x1f.raftchat.v1.SaveMessageRequest\x1a .raftchat.v1.SaveMessageResponse\x12b\n" +
-	"\x11ListSavedMessages\x12%.raftchat.v1.ListSavedMessagesRequest\x1a&.raftchat.v1.ListSavedMessagesResponse\x12V\n" +
-	"\rReportMessage\x12!.raftchat.v1.ReportMessageRequest\x1a\".raftchat.v1.ReportMessageResponse\x12S\n" +
-	"\fHideMessages\x12 .raftchat.v1.HideMessagesRequest\x1a!.raftchat.v1.HideMessagesResponse\x12G\n" +
-	"\bMarkRead\x12\x1c.raftchat.v1.MarkReadRequest\x1a\x1d.raftchat.v1.MarkReadResponseB$Z\"example.com/chat/rpc/chatpb;chatpbb\x06proto3"
+	"PinMessage\x12\x1e.raftchat.v1.PinMessageRequest\x1a\x1f.raftchat.v1.PinMessageResponse\"\x05\x88\xe1\xfd\x06\x03\x12W\n" +
+	"\vSaveMessage\x12\x1f.raftchat.v1.SaveMessageRequest\x1a .raftchat.v1.SaveMessageResponse\"\x05\x88\xe1\xfd\x06\x03\x12i\n" +
+	"\x11ListSavedMessages\x12%.raftchat.v1.ListSavedMessagesRequest\x1a&.raftchat.v1.ListSavedMessagesResponse\"\x05\x88\xe1\xfd\x06\x01\x12]\n" +
+	"\rReportMessage\x12!.raftchat.v1.ReportMessageRequest\x1a\".raftchat.v1.ReportMessageResponse\"\x05\x88\xe1\xfd\x06\x03\x12Z\n" +
+	"\fHideMessages\x12 .raftchat.v1.HideMessagesRequest\x1a!.raftchat.v1.HideMessagesResponse\"\x05\x88\xe1\xfd\x06\x03\x12N\n" +
+	"\bMarkRead\x12\x1c.raftchat.v1.MarkReadRequest\x1a\x1d.raftchat.v1.MarkReadResponse\"\x05\x88\xe1\xfd\x06\x03B$Z\"example.com/chat/rpc/chatpb;chatpbb\x06proto3"
 
 var (
 	file_raftchat_v1_message_proto_rawDescOnce sync.Once
@@ -3623,6 +3622,7 @@ func file_raftchat_v1_message_proto_init() {
 	if File_raftchat_v1_message_proto != nil {
 		return
 	}
+	file_raftchat_v1_method_proto_init()
 	file_raftchat_v1_profile_proto_init()
 	file_raftchat_v1_message_proto_msgTypes[5].OneofWrappers = []any{
 		(*Target_RoomId)(nil),

@@ -2651,7 +2651,7 @@ var File_raftchat_v1_room_proto protoreflect.FileDescriptor
 
 const file_raftchat_v1_room_proto_rawDesc = "" +
 	"\n" +
-	"\x16raftchat/v1/room.proto\x12\vraftchat.v1\x1a\x1egoogle/protobuf/duration.proto\x1a google/protobuf/field_mask.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x19raftchat/v1/message.proto\"\xa2\b\n" +
+	"\x16raftchat/v1/room.proto\x12\vraftchat.v1\x1a\x1egoogle/protobuf/duration.proto\x1a google/protobuf/field_mask.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x19raftchat/v1/message.proto\x1a\x18raftchat/v1/method.proto\"\xa2\b\n" +
 	"\x04Room\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12)\n" +
 	"\x04kind\x18\x02 \x01(\x0e2\x15.raftchat.v1.RoomKindR\x04kind\x12\x12\n" +
@@ -2847,26 +2847,27 @@ const file_raftchat_v1_room_proto_rawDesc = "" +
 	"\x12MEMBER_ROLE_MEMBER\x10\x05\x12\x19\n" +
 	"\x15MEMBER_ROLE_MODERATOR\x10\x06\x12\x15\n" +
 	"\x11MEMBER_ROLE_OWNER\x10\a\x12\x16\n" +
-	"\x12MEMBER_ROLE_NOBODY\x10\b2\xe4\t\n" +
-	"\vRoomService\x12Y\n" +
-	"\x0eOpenDirectRoom\x12\".raftchat.v1.OpenDirectRoomRequest\x1a#.raftchat.v1.OpenDirectRoomResponse\x12M\n" +
+	"\x12MEMBER_ROLE_NOBODY\x10\b2\xce\n" +
 	"\n" +
-	"CreateRoom\x12\x1e.raftchat.v1.CreateRoomRequest\x1a\x1f.raftchat.v1.CreateRoomResponse\x12D\n" +
-	"\aGetRoom\x12\x1b.raftchat.v1.GetRoomRequest\x1a\x1c.raftchat.v1.GetRoomResponse\x12M\n" +
+	"\vRoomService\x12`\n" +
+	"\x0eOpenDirectRoom\x12\".raftchat.v1.OpenDirectRoomRequest\x1a#.raftchat.v1.OpenDirectRoomResponse\"\x05\x88\xe1\xfd\x06\x03\x12T\n" +
 	"\n" +
-	"UpdateRoom\x12\x1e.raftchat.v1.UpdateRoomRequest\x1a\x1f.raftchat.v1.UpdateRoomResponse\x12M\n" +
+	"CreateRoom\x12\x1e.raftchat.v1.CreateRoomRequest\x1a\x1f.raftchat.v1.CreateRoomResponse\"\x05\x88\xe1\xfd\x06\x03\x12K\n" +
+	"\aGetRoom\x12\x1b.raftchat.v1.GetRoomRequest\x1a\x1c.raftchat.v1.GetRoomResponse\"\x05\x88\xe1\xfd\x06\x01\x12T\n" +
 	"\n" +
-	"DeleteRoom\x12\x1e.raftchat.v1.DeleteRoomRequest\x1a\x1f.raftchat.v1.DeleteRoomResponse\x12G\n" +
-	"\bJoinRoom\x12\x1c.raftchat.v1.JoinRoomRequest\x1a\x1d.raftchat.v1.JoinRoomResponse\x12J\n" +
-	"\tLeaveRoom\x12\x1d.raftchat.v1.LeaveRoomRequest\x1a\x1e.raftchat.v1.LeaveRoomResponse\x12P\n" +
-	"\vArchiveRoom\x12\x1f.raftchat.v1.ArchiveRoomRequest\x1a .raftchat.v1.ArchiveRoomResponse\x12D\n" +
-	"\aSetRole\x12\x1b.raftchat.v1.SetRoleRequest\x1a\x1c.raftchat.v1.SetRoleResponse\x12J\n" +
-	"\tListRooms\x12\x1d.raftchat.v1.ListRoomsRequest\x1a\x1e.raftchat.v1.ListRoomsResponse\x12Y\n" +
-	"\x0eGetUnreadCount\x12\".raftchat.v1.GetUnreadCountRequest\x1a#.raftchat.v1.GetUnreadCountResponse\x12P\n" +
-	"\vSearchRooms\x12\x1f.raftchat.v1.SearchRoomsRequest\x1a .raftchat.v1.SearchRoomsResponse\x12P\n" +
-	"\vListMembers\x12\x1f.raftchat.v1.ListMembersRequest\x1a .raftchat.v1.ListMembersResponse\x12P\n" +
-	"\vListThreads\x12\x1f.raftchat.v1.ListThreadsRequest\x1a .raftchat.v1.ListThreadsResponse\x12}\n" +
-	"\x1aUpdateNotificationSettings\x12..raftchat.v1.UpdateNotificationSettingsRequest\x1a/.raftchat.v1.UpdateNotificationSettingsResponseB$Z\"example.com/chat/rpc/chatpb;chatpbb\x06proto3"
+	"UpdateRoom\x12\x1e.raftchat.v1.UpdateRoomRequest\x1a\x1f.raftchat.v1.UpdateRoomResponse\"\x05\x88\xe1\xfd\x06\x03\x12T\n" +
+	"\n" +
+	"DeleteRoom\x12\x1e.raftchat.v1.DeleteRoomRequest\x1a\x1f.raftchat.v1.DeleteRoomResponse\"\x05\x88\xe1\xfd\x06\x03\x12N\n" +
+	"\bJoinRoom\x12\x1c.raftchat.v1.JoinRoomRequest\x1a\x1d.raftchat.v1.JoinRoomResponse\"\x05\x88\xe1\xfd\x06\x03\x12Q\n" +
+	"\tLeaveRoom\x12\x1d.raftchat.v1.LeaveRoomRequest\x1a\x1e.raftchat.v1.LeaveRoomResponse\"\x05\x88\xe1\xfd\x06\x03\x12W\n" +
+	"\vArchiveRoom\x12\x1f.raftchat.v1.ArchiveRoomRequest\x1a .raftchat.v1.ArchiveRoomResponse\"\x05\x88\xe1\xfd\x06\x03\x12K\n" +
+	"\aSetRole\x12\x1b.raftchat.v1.SetRoleRequest\x1a\x1c.raftchat.v1.SetRoleResponse\"\x05\x88\xe1\xfd\x06\x03\x12Q\n" +
+	"\tListRooms\x12\x1d.raftchat.v1.ListRoomsRequest\x1a\x1e.raftchat.v1.ListRoomsResponse\"\x05\x88\xe1\xfd\x06\x01\x12`\n" +
+	"\x0eGetUnreadCount\x12\".raftchat.v1.GetUnreadCountRequest\x1a#.raftchat.v1.GetUnreadCountResponse\"\x05\x88\xe1\xfd\x06\x01\x12W\n" +
+	"\vSearchRooms\x12\x1f.raftchat.v1.SearchRoomsRequest\x1a .raftchat.v1.SearchRoomsResponse\"\x05\x88\xe1\xfd\x06\x02\x12W\n" +
+	"\vListMembers\x12\x1f.raftchat.v1.ListMembersRequest\x1a .raftchat.v1.ListMembersResponse\"\x05\x88\xe1\xfd\x06\x01\x12W\n" +
+	"\vListThreads\x12\x1f.raftchat.v1.ListThreadsRequest\x1a .raftchat.v1.ListThreadsResponse\"\x05\x88\xe1\xfd\x06\x01\x12\x84\x01\n" +
+	"\x1aUpdateNotificationSettings\x12..raftchat.v1.UpdateNotificationSettingsRequest\x1a/.raftchat.v1.UpdateNotificationSettingsResponse\"\x05\x88\xe1\xfd\x06\x03B$Z\"example.com/chat/rpc/chatpb;chatpbb\x06proto3"
 
 var (
 	file_raftchat_v1_room_proto_rawDescOnce sync.Once
@@ -3008,6 +3009,7 @@ func file_raftchat_v1_room_proto_init() {
 		return
 	}
 	file_raftchat_v1_message_proto_init()
+	file_raftchat_v1_method_proto_init()
 	file_raftchat_v1_room_proto_msgTypes[9].OneofWrappers = []any{}
 	file_raftchat_v1_room_proto_msgTypes[15].OneofWrappers = []any{
 		(*JoinRoomRequest_RoomId)(nil),

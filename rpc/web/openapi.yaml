@@ -74,7 +74,7 @@ tags:
       retry after a success returns the same result, with rooms and messages in
       their current state. If the call has ended the session of the caller, a retry
       fails with UNAUTHENTICATED, except for ChangePassword. Calls that only read
-      are idempotent.
+      are idempotent; the option method_kind of each method tells which these are.
 
       Visibility: The caller may be unable to see the result of its own change, for
       example because of a ban or a block. The room in the response then has only
@@ -135,66 +135,11 @@ tags:
       google.rpc.Status in the trailer "grpc-status-details-bin". In JSON, it is in
       "details", whose field "debug" has the decoded form.
 
-      Decide by the reason, because several reasons share a status code. These
-      comments write the code in parentheses after the reason. "Not done" means
-      that the call had no effect. Each method lists its own reasons, and the
-      following reasons are possible for all methods:
-
-        - INVALID (INVALID_ARGUMENT): a field or a metadata value is outside its
-          documented range, or a string is not UTF-8.
-        - UNAUTHENTICATED (UNAUTHENTICATED): the session is missing or has ended.
-          Log in again.
-        - NOT_ALLOWED (PERMISSION_DENIED): the role or the kind of account of the
-          caller does not allow the call. The message of the status names the rule.
-          If the application has rejected the call, the metadata of ErrorInfo has
-          "source": "application", and the message has the application's text.
-        - ACCOUNT_DISABLED (PERMISSION_DENIED): an operator has disabled the
-          account of the caller. Disabling an account ends its sessions, so a
-          caller with a token gets UNAUTHENTICATED instead.
-        - NO_LEADER, DRAINING, CLOSED (UNAVAILABLE): not done. Retry on another
-          node.
-        - NODE_REMOVED (FAILED_PRECONDITION): not done, because the node was
-          removed from the cluster. Retry on another node.
-        - FAULT (INTERNAL): not done, because the node has failed. Retry on another
-          node.
-        - OVERLOADED (RESOURCE_EXHAUSTED): not done, because the node is busy.
-          Retry on another node, or after the time in google.rpc.RetryInfo.
-        - RATE_LIMITED (RESOURCE_EXHAUSTED): not done, because the caller does
-          something too often. google.rpc.RetryInfo has the time until the next
-          attempt. The metadata of ErrorInfo says what is limited ("limit", such as
-          messages, message_bytes, changes, rooms, signals, registrations or
-          failed_logins) and for whom ("scope": account, address or room). After
-          an earlier attempt with an unknown outcome, the outcome remains unknown.
-        - UNKNOWN_OUTCOME (DEADLINE_EXCEEDED): the change may have been made. Retry
-          with the same operation ID.
-        - OPERATION_MISMATCH (ALREADY_EXISTS): the operation ID was used for
-          another operation. Use a new ID for each operation.
-        - OPERATION_TOO_OLD (FAILED_PRECONDITION): the operation ID is more than 24
-          hours old. An earlier call with this ID may have taken effect, so read
-          the current state first.
-        - OPERATION_FROM_FUTURE (FAILED_PRECONDITION): the operation ID is more
-          than five minutes ahead of the clock of the cluster. Correct the clock of
-          the client.
-        - UPGRADE_NEEDED (FAILED_PRECONDITION): some nodes run an older version,
-          which does not support the call. Retry after all nodes are upgraded.
-        - QUOTA_EXCEEDED (RESOURCE_EXHAUSTED): not done, because the account would
-          store more than Settings.quota_bytes. Delete messages, or ask an operator
-          for a higher quota.
-        - NO_SPACE (RESOURCE_EXHAUSTED): not done, because the disks are almost
-          full. The largest accounts are rejected first. After an earlier attempt
-          with an unknown outcome, the outcome remains unknown.
-        - QUARANTINED (INTERNAL): the change caused a panic, and all nodes have
-          skipped it. Do not retry.
-        - INTERNAL (INTERNAL): an unexpected error, which the node has logged. A
-          change may have been made.
-        - UNIMPLEMENTED (UNIMPLEMENTED), only over HTTP: the node has no such path,
-          HTTP method or Content-Type. The message says how to call it.
-        - HOST_REJECTED (the code of the application): an interceptor or another
-          function of the application has rejected the call with a status of its
-          own. After an earlier attempt with an unknown outcome, the outcome
-          remains unknown. The rejection of a gRPC stream interceptor lacks this
-          reason. To find out whether such a rejection comes from the application,
-          make a unary call.
+      Decide by the reason, because several reasons share a status code. Each
+      method lists its own reasons, with the code in parentheses. Others, such as
+      INVALID, NOT_ALLOWED and NO_LEADER, are possible for all methods. See
+      examples/docs/reference/errors.md for what each reason means, and whether to
+      retry.
 
       An error without such an ErrorInfo comes from gRPC or a proxy, or is a
       temporary error of the application. Its code says nothing about what the
