@@ -25,6 +25,7 @@ import type { Panel } from "../widgets/panel.ts";
 import { watchPeople } from "../core/person.ts";
 import { maySend, title } from "../core/room.ts";
 import { session } from "../core/session.ts";
+import { Stall } from "./stall.ts";
 import "./timeline.ts";
 import type { Timeline } from "./timeline.ts";
 
@@ -146,6 +147,7 @@ export class Conversation extends ChatElement {
   /** Whether the user has opened or closed a thread in the last update. */
   #movesFocus = false;
 
+  #stall = new Stall(this);
   #lookup?: Lookup;
 
   /** The pane that the user has turned to last. */
@@ -293,7 +295,10 @@ export class Conversation extends ChatElement {
     const isThread = key !== room.id;
     const kind = isThread ? "thread" : "room";
     // One notice is enough, and the room may be covered by the thread.
-    const isLost = session.mirror.state === "lost" && key === (this.#threadKey || key);
+    const isOnTop = key === (this.#threadKey || key);
+    const isLost = isOnTop && session.mirror.state === "lost";
+    const isStalled = isOnTop && this.#stall.check(r);
+    const trouble = isLost ? t("reconnectingNotice") : isStalled && t("unavailableNotice");
     const drag = (e: DragEvent) => handleDrag(e, key);
     const sent = (e: Event) => (e.currentTarget as Element).querySelector<Timeline>("chat-timeline")!.showNewest(true);
     const keydown = (e: KeyboardEvent) => {
@@ -307,7 +312,7 @@ export class Conversation extends ChatElement {
       tabindex="-1" @keydown=${keydown}>
       ${isThread ? renderThreadHeader(r, room) : renderRoomHeader(room, this.back)}
       <p class="connection" part="connection" role="status"
-        >${isLost ? html`<span>${t("reconnectingNotice")}</span>` : nothing}</p>
+        >${trouble ? html`<span>${trouble}</span>` : nothing}</p>
       ${keyed(key, html`<chat-timeline .key=${key}></chat-timeline>`)}
       <chat-composer .key=${key}></chat-composer>
       <div class="drop vacant">${icon("attach")}<p>${t("dropFiles")}</p></div>

@@ -126,6 +126,7 @@ export default {
   read: "مقروءة",
   readBy: "قرأها {names}",
   reconnectingNotice: "جارٍ إعادة الاتصال…",
+  unavailableNotice: "الدردشة غير متاحة. المحاولة مستمرة…",
   replies: "الردود",
   reply: "رد",
   replyCount: {

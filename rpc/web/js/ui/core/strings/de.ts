@@ -98,6 +98,7 @@ export default {
   read: "Gelesen",
   readBy: "Gelesen von {names}",
   reconnectingNotice: "Verbindung wird wiederhergestellt…",
+  unavailableNotice: "Der Chat ist nicht verfügbar. Neuer Versuch läuft…",
   replies: "Antworten",
   reply: "Antworten",
   replyCount: { one: "{count} Antwort", other: "{count} Antworten" },

@@ -99,6 +99,7 @@ export const en = {
   read: "Read",
   readBy: "Read by {names}",
   reconnectingNotice: "Reconnecting…",
+  unavailableNotice: "The chat is unavailable. Still trying…",
   replies: "Replies",
   reply: "Reply",
   replyCount: { one: "{count} reply", other: "{count} replies" },

@@ -102,6 +102,7 @@ export default {
   read: "Leído",
   readBy: "Leído por {names}",
   reconnectingNotice: "Reconectando…",
+  unavailableNotice: "El chat no está disponible. Reintentando…",
   replies: "Respuestas",
   reply: "Responder",
   replyCount: { one: "{count} respuesta", many: "{count} de respuestas", other: "{count} respuestas" },

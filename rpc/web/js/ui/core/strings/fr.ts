@@ -102,6 +102,7 @@ export default {
   read: "Lu",
   readBy: "Lu par {names}",
   reconnectingNotice: "Reconnexion…",
+  unavailableNotice: "Le chat est indisponible. Nouvelle tentative…",
   replies: "Réponses",
   reply: "Répondre",
   replyCount: { one: "{count} réponse", many: "{count} de réponses", other: "{count} réponses" },

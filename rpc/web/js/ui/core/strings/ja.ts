@@ -98,6 +98,7 @@ export default {
   read: "既読",
   readBy: "既読: {names}",
   reconnectingNotice: "再接続中…",
+  unavailableNotice: "チャットを利用できません。再試行しています…",
   replies: "返信",
   reply: "返信",
   replyCount: "{count}件の返信",

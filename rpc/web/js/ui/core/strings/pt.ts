@@ -102,6 +102,7 @@ export default {
   read: "Lida",
   readBy: "Lida por {names}",
   reconnectingNotice: "Reconectando…",
+  unavailableNotice: "O chat está indisponível. Tentando novamente…",
   replies: "Respostas",
   reply: "Responder",
   replyCount: { one: "{count} resposta", many: "{count} de respostas", other: "{count} respostas" },

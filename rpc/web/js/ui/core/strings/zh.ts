@@ -98,6 +98,7 @@ export default {
   read: "已读",
   readBy: "{names}已读",
   reconnectingNotice: "正在重新连接…",
+  unavailableNotice: "聊天暂时不可用。正在重试…",
   replies: "回复",
   reply: "回复",
   replyCount: "{count}条回复",
