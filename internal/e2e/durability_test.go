@@ -565,11 +565,11 @@ func TestDurability_Cost(t *testing.T) {
 		}
 		send := func() error { return p.send(time.Second) }
 
-		for _, pause := range []time.Duration{300 * time.Millisecond, 3 * time.Second} {
+		for _, pause := range []time.Duration{0, 300 * time.Millisecond, 3 * time.Second} {
 			median, _ := measure(1, pause, send)
 			assert.True(t, median <= 80*time.Millisecond)
 		}
-		for _, pause := range []time.Duration{0, 333 * time.Millisecond} {
+		for _, pause := range []time.Duration{0, 333 * time.Millisecond, time.Second} {
 			median, puts := measure(30, pause, send)
 			assert.True(t, median <= 150*time.Millisecond && puts <= 10)
 		}

@@ -18,6 +18,10 @@ const (
 	// With the renewals of the lease, a node stores less than ten objects a
 	// second.
 	gateInterval = 110 * time.Millisecond
+	// loneInterval replaces gateInterval after the upload of one command behind which
+	// no other was waiting. A longer pause would delay the next change of a lone
+	// caller, and collect nothing.
+	loneInterval = 70 * time.Millisecond
 	// maxGateBackoff replaces maxUploadBackoff while changes wait.
 	maxGateBackoff = 2 * time.Second
 	// maxWait is how long an entry may wait before the node rejects further

@@ -13,6 +13,7 @@ import (
 	"example.com/chat/fsm/internal/fencing"
 	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/internal/base/wait"
+	"example.com/chat/internal/state/fsmpb"
 )
 
 const (
@@ -63,7 +64,8 @@ func (u *Uploader) logLoop(ctx context.Context) {
 				return
 			}
 			u.recordUpload(err)
-			pace.record(start, err)
+			isLone := isRequested && last == s.position+1 && last == r.Committed() && u.hasOneCommand(last)
+			pace.record(start, isLone, err)
 		}
 
 		u.gate.advance()
@@ -71,23 +73,36 @@ func (u *Uploader) logLoop(ctx context.Context) {
 	}
 }
 
+// hasOneCommand reports whether an entry of the log contains exactly one command.
+func (u *Uploader) hasOneCommand(index uint64) bool {
+	var stored raft.Log
+	var entry fsmpb.Entry
+	return u.options.Replica.ReadEntry(index, &stored) == nil &&
+		fsmpb.UnmarshalEntry(stored.Data, &entry) == nil && len(entry.Commands) == 1
+}
+
 // uploadPace limits the rate of uploads.
 type uploadPace struct {
 	lastStart time.Time
-	failures  int // in a row
+	wasLone   bool // see loneInterval
+	failures  int  // in a row
 }
 
 // next returns the earliest start of the next upload. isAwaited says that changes
 // wait for it.
 func (p *uploadPace) next(isAwaited bool) time.Time {
+	if isAwaited && p.wasLone && p.failures == 0 {
+		return p.lastStart.Add(loneInterval)
+	}
 	if isAwaited {
 		return p.lastStart.Add(wait.Backoff(p.failures, gateInterval, maxGateBackoff))
 	}
 	return p.lastStart.Add(wait.Backoff(p.failures, uploadInterval, maxUploadBackoff))
 }
 
-func (p *uploadPace) record(start time.Time, err error) {
+func (p *uploadPace) record(start time.Time, isLone bool, err error) {
 	p.lastStart = start
+	p.wasLone = isLone
 	if err == nil {
 		p.failures = 0
 	} else {
