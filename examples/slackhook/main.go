@@ -19,7 +19,6 @@ package main
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -81,8 +80,8 @@ func joinRooms(ctx context.Context, c *client.Client, file string) (hooks []slac
 		return nil, fmt.Errorf("--hooks: %w", err)
 	}
 	var entries []struct{ Token, Room string }
-	if err := json.Unmarshal(data, &entries); err != nil {
-		return nil, fmt.Errorf(`%s: %w; want [{"token": "SECRET", "room": "#ops"}]`, file, textinput.WithLine(err, data))
+	if err := textinput.Unmarshal(data, &entries); err != nil {
+		return nil, fmt.Errorf(`%s: %w; want [{"token": "SECRET", "room": "#ops"}]`, file, err)
 	}
 
 	for _, e := range entries {

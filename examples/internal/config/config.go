@@ -63,8 +63,11 @@ func parse(text []byte) (File, error) {
 
 	// Unmarshal finds the position of each mistake, and a Decoder keeps numbers
 	// as they are written.
-	if err := json.Unmarshal(text, new(map[string]any)); err != nil {
-		return c, textinput.WithLine(err, text)
+	if err := textinput.Unmarshal(text, new(map[string]any)); err != nil {
+		if errors.Is(err, textinput.ErrEncoding) { // the stored data may depend on that replacement
+			err = fmt.Errorf(`%w; if a node has run with this file, write \ufffd for each accented letter of a path or a secret`, err)
+		}
+		return c, err
 	}
 	d := json.NewDecoder(bytes.NewReader(text))
 	d.UseNumber()

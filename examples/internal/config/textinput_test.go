@@ -40,6 +40,9 @@ func TestRead_FromWindows(t *testing.T) {
 		_, err := Read(write(t, text))
 		assert.Contains(t, err.Error(), "line 3: ", form)
 	}
+
+	_, err := Read(write(t, "{\n\"data-dir\": \"b\xfcro\"\n}\n")) // Windows-1252
+	assert.Contains(t, err.Error(), "line 2: the text is not UTF-8")
 }
 
 // A node of feature level 2 has the whole first line as its secret, and a node

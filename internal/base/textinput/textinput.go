@@ -48,6 +48,20 @@ func Clean(value string) string {
 	return string(bytes.TrimSpace(Decode(bytes.TrimSpace([]byte(value)))))
 }
 
+// ErrEncoding is the error for a text in an encoding such as Windows-1252.
+var ErrEncoding = errors.New("the text is not UTF-8; save the file as UTF-8")
+
+// Unmarshal is [json.Unmarshal] with errors that name their line. It returns
+// [ErrEncoding] where that function would replace bytes with U+FFFD.
+func Unmarshal(text []byte, v any) error {
+	for i, line := range bytes.Split(text, []byte("\n")) {
+		if !utf8.Valid(line) {
+			return fmt.Errorf("line %d: %w", i+1, ErrEncoding)
+		}
+	}
+	return WithLine(json.Unmarshal(text, v), text)
+}
+
 // WithLine adds the number of the line to an error that [json.Unmarshal] has
 // returned for a text. An error without a position stays as it is.
 func WithLine(err error, text []byte) error {

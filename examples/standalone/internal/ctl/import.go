@@ -73,7 +73,7 @@ func readUserNames(name string) (users map[string]string, err error) {
 	}
 	text, err := textinput.ReadFile(name)
 	if err == nil {
-		err = textinput.WithLine(json.Unmarshal(text, &users), text)
+		err = textinput.Unmarshal(text, &users)
 	}
 	if err == nil {
 		err = checkUniqueKeys(text)
