@@ -111,8 +111,8 @@ export const ChatPopup = component<"chat-popup", RoomProps | ListProps | "lazy" 
 /** ChatRoomList shows and finds the conversations of the user. */
 export const ChatRoomList = component<"chat-room-list", "for" | ListProps>("chat-room-list");
 
-/** ChatUnread shows the number of unread messages, of one room or of all. */
-export const ChatUnread = component<"chat-unread", "roomKey" | "onUnread">("chat-unread");
+/** ChatUnread shows the number of unread messages, of one room, a filtered list or all rooms. */
+export const ChatUnread = component<"chat-unread", "roomKey" | "filter" | "onUnread">("chat-unread");
 
 /** ChatApp shows the list of conversations beside the open one. */
 export const ChatApp = component<"chat-app", ConversationProps | ListProps | "onTitle">("chat-app");

@@ -167,7 +167,7 @@ export class ChatPopup extends ChatRoom {
    */
   declare lazy?: boolean;
 
-  /** filter chooses the conversations that the list shows. */
+  /** filter chooses the conversations that the list shows and the badge counts. */
   declare filter?: RoomFilter;
 
   /** roomLabel returns what the list adds to the row of a room, such as a status. */

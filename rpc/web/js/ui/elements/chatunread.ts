@@ -1,6 +1,7 @@
 import { css } from "lit";
 import { define, PublicElement } from "../core/element.ts";
 import { theme } from "../core/theme.ts";
+import { filterProperty, type RoomFilter } from "../rooms/filter.ts";
 import { badgeStyles, UnreadCount } from "./unreadcount.ts";
 
 /**
@@ -9,13 +10,16 @@ import { badgeStyles, UnreadCount } from "./unreadcount.ts";
  * number is 0. It fires "chat-unread" with { count } after each change.
  */
 export class ChatUnread extends PublicElement {
-  static properties = { roomKey: { attribute: "room-key" }, room: {} };
+  static properties = { roomKey: { attribute: "room-key" }, room: {}, filter: filterProperty };
 
   /** The Room.key of the one room to count. By default, all rooms count. */
   declare roomKey?: string;
 
   /** The Room.id of the one room to count. It has priority over roomKey. */
   declare room?: string;
+
+  /** filter chooses the conversations to count, unless the element names a room. */
+  declare filter?: RoomFilter;
 
   static styles = [
     theme,

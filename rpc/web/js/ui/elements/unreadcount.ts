@@ -1,9 +1,10 @@
-import type { Mirror } from "chat-client";
+import type { Mirror, Room } from "chat-client";
 import { css, html, nothing } from "lit";
 import { countNotifying } from "../account/notifications.ts";
 import type { PublicElement } from "../core/element.ts";
 import { formatUnread, t } from "../core/locale.ts";
 import { session } from "../core/session.ts";
+import { matches, MoreRooms, type RoomFilter } from "../rooms/filter.ts";
 
 export const badgeStyles = css`
   .badge {
@@ -20,21 +21,23 @@ export const badgeStyles = css`
   }
 `;
 
-type Host = PublicElement & { roomKey?: string; room?: string };
+type Host = PublicElement & { roomKey?: string; room?: string; filter?: RoomFilter };
 
 /**
  * UnreadCount is the badge of an element. It counts the room that the element
- * names, or else all rooms.
+ * names, or else the rooms that pass the element's filter.
  */
 export class UnreadCount {
   /** The number of unread messages, from 0 to 100. */
   value = 0;
 
   readonly #host: Host;
+  readonly #moreRooms: MoreRooms;
   #loaded?: { mirror: Mirror; name: string };
 
   constructor(host: Host) {
     this.#host = host;
+    this.#moreRooms = new MoreRooms(host);
   }
 
   /** update counts again, and fires "chat-unread" after a change. */
@@ -54,10 +57,10 @@ export class UnreadCount {
 
   #read(): number {
     const { mirror } = session;
-    const { room: id, roomKey } = this.#host;
+    const { room: id, roomKey, filter } = this.#host;
     const name = id || roomKey;
     const total = mirror.unread; // which also makes the mirror report the end of each mute
-    if (!name) return total;
+    if (!name) return filter ? this.#countMatches(filter) : total;
 
     const room = mirror.rooms.find(({ room }) => (id ? room.id : room.key) === name)?.room;
     if (!room && mirror.hasMoreRooms) void this.#load(mirror, name);
@@ -68,8 +71,16 @@ export class UnreadCount {
       .peekThreads()
       .map((r) => r.room)
       .filter((r) => r.threadRoot!.roomId === room.id);
-    const count = [room, ...threads].reduce((sum, r) => sum + countNotifying(r), 0n);
-    return Math.min(100, Number(count));
+    return countAll([room, ...threads]);
+  }
+
+  /** #countMatches needs all active rooms, because no node knows the filter. */
+  #countMatches(filter: RoomFilter): number {
+    const { mirror } = session;
+    void this.#moreRooms.load();
+
+    const unread = [...mirror.rooms, ...mirror.peekThreads()].filter((r) => r.room.unread);
+    return countAll(unread.filter((r) => matches(filter, r)).map((r) => r.room));
   }
 
   /** #load adds a room that is older than those with which a mirror starts. */
@@ -85,4 +96,9 @@ export class UnreadCount {
     const unwatch = mirror.watch(id);
     unwatch();
   }
+}
+
+function countAll(rooms: Room[]): number {
+  const count = rooms.reduce((sum, room) => sum + countNotifying(room), 0n);
+  return Math.min(100, Number(count));
 }

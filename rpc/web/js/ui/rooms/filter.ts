@@ -1,5 +1,7 @@
 import type { MirroredRoom, Room } from "chat-client";
+import type { LitElement } from "lit";
 import { parentRoom } from "../core/room.ts";
+import { retryDelay, session, sleep } from "../core/session.ts";
 
 /**
  * RoomFilter reports whether a list shows a room, as in
@@ -47,6 +49,37 @@ function report(filter: RoomFilter, err: unknown) {
   if (reported.has(String(filter))) return;
   reported.add(String(filter));
   console.error("chat: filter has failed, so the list shows the room:", err);
+}
+
+/** MoreRooms loads further pages of rooms for an element, one at a time. */
+export class MoreRooms {
+  readonly #host: LitElement;
+  #isLoading = false;
+  #failures = 0; // in a row
+
+  constructor(host: LitElement) {
+    this.#host = host;
+  }
+
+  /**
+   * load loads the next page, if there is one, and then updates the element.
+   * After an error, it delays that update.
+   */
+  async load() {
+    if (this.#isLoading || !this.#host.isConnected || !session.mirror.hasMoreRooms) return;
+
+    this.#isLoading = true;
+    try {
+      await session.mirror.loadRooms();
+      this.#failures = 0;
+    } catch {
+      this.#failures++;
+      await sleep(retryDelay(this.#failures));
+    }
+
+    this.#isLoading = false;
+    if (this.#host.isConnected) this.#host.requestUpdate();
+  }
 }
 
 /**

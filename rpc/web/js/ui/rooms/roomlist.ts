@@ -8,7 +8,7 @@ import { onDemand } from "../widgets/dialog.ts";
 import { hasDirectory } from "../core/directory.ts";
 import { ChatElement, define, type Place } from "../core/element.ts";
 import { isComposing } from "../core/input.ts";
-import { filterProperty, RoomSelection, type RoomFilter } from "./filter.ts";
+import { filterProperty, MoreRooms, RoomSelection, type RoomFilter } from "./filter.ts";
 import type { Finder } from "./finder.ts";
 import { icon, iconButton } from "../core/icons.ts";
 import { formatDate, formatTime, formatUnread, locale, t } from "../core/locale.ts";
@@ -19,7 +19,7 @@ import { declineInvitation, renderWaiting } from "../widgets/notice.ts";
 import { isGuest, isolate, listNames, nameText, presenceState, previewName, watchPeople } from "../core/person.ts";
 import { showProgress } from "../widgets/progress.ts";
 import { isDirect, may, parentRoom, partnerOf, renderSign, renderTitle, title } from "../core/room.ts";
-import { operation, retryDelay, session, sleep } from "../core/session.ts";
+import { operation, session } from "../core/session.ts";
 import { previewDraft, renderUnsent } from "./unsent.ts";
 
 /** The number of recent threads that the list shows even if they are read. */
@@ -274,8 +274,7 @@ export class RoomList extends ChatElement {
 
   #selection = new RoomSelection();
   #listed: MirroredRoom[] = []; // the rooms and threads that pass the filter
-  #isLoading = false;
-  #failures = 0; // of loadRooms, in a row
+  #moreRooms = new MoreRooms(this);
 
   constructor() {
     super();
@@ -342,23 +341,7 @@ export class RoomList extends ChatElement {
     if (mayStart()) hasDirectory(); // so that the menu knows it in time
 
     // An old favorite or an old match of the filter would otherwise be missing.
-    const wantsMore = this.filter || mirror.rooms.length < eagerRooms;
-    if (wantsMore && mirror.hasMoreRooms && this.isConnected && !this.#isLoading) void this.#loadRooms();
-  }
-
-  /** #loadRooms loads one page. After an error, it delays the next attempt. */
-  async #loadRooms() {
-    this.#isLoading = true;
-    try {
-      await session.mirror.loadRooms();
-      this.#failures = 0;
-    } catch {
-      this.#failures++;
-      await sleep(retryDelay(this.#failures));
-    }
-
-    this.#isLoading = false;
-    if (this.isConnected) this.requestUpdate();
+    if (this.filter || mirror.rooms.length < eagerRooms) void this.#moreRooms.load();
   }
 
   #type(e: InputEvent) {
