@@ -40,10 +40,11 @@ func (t *tx) raiseLevel(c *RaiseLevel) *Result {
 			c.Level, supported, chaterr.ErrUpgradeNeeded))
 	}
 
-	// An application may keep the IDs of rooms that it has moved to another
-	// cluster, where they must not name the rooms of others.
 	if t.batch.meta.Level < 3 && c.Level >= 3 {
+		// An application may keep the IDs of rooms that it has moved to another
+		// cluster, where they must not name the rooms of others.
 		t.lastID += c.SkippedIds
+		t.putStorageSecret(c.StorageSecret)
 	}
 	t.batch.meta.Level = max(t.batch.meta.Level, c.Level)
 	return &Result{}

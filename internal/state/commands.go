@@ -209,7 +209,10 @@ var commandKinds, kindsByPayload = byKind(
 	newKind((*tx).markRead, commandKind{}),
 	newKind((*tx).raiseLevel, commandKind{
 		noSession: true,
-		fields:    map[protoreflect.FullName]uint32{"raftchat.fsm.v1.RaiseLevel.skipped_ids": 3},
+		fields: map[protoreflect.FullName]uint32{
+			"raftchat.fsm.v1.RaiseLevel.skipped_ids":    3,
+			"raftchat.fsm.v1.RaiseLevel.storage_secret": 3,
+		},
 	}),
 	newKind((*tx).recordStateHash, commandKind{noSession: true, compares: true}),
 	newKind((*tx).verifyState, commandKind{noSession: true, compares: true}),
@@ -267,6 +270,7 @@ var commandKinds, kindsByPayload = byKind(
 		fields: map[protoreflect.FullName]uint32{
 			"raftchat.fsm.v1.ImportMessages.Details.hides_audience": 3,
 			"raftchat.fsm.v1.ImportMessages.Details.archived":       3,
+			"raftchat.fsm.v1.ImportMessages.Account.storage_key":    3,
 		},
 	}),
 	newKind((*tx).adminReleaseName, commandKind{admin: true}),

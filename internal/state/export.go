@@ -607,6 +607,8 @@ type ExportedAccount struct {
 	Account
 	SourceID string // as in [ExportedRoom]
 	Blocked  []string
+
+	StorageKey []byte // see [View.StorageKey]
 }
 
 // ExportAccountByName returns the account with a canonical name. ok is false if
@@ -627,6 +629,7 @@ func (v *View) ExportAccountByName(name string) (a ExportedAccount, ok bool, err
 	a.AvatarFromHost = profile.AvatarFromHost
 	a.Data = profile.Data
 	a.SourceID = v.exportID(a.ID)
+	a.StorageKey, _ = v.StorageKey(a.ID) // v.err has the error
 	for _, account := range v.blockedAccounts(a.ID) {
 		a.Blocked = append(a.Blocked, v.exportName(account))
 	}

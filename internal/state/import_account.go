@@ -16,6 +16,8 @@ func checkImportedAccount(c *ImportedAccount, isUnknown func(user uint32) bool) 
 		return invalid("an account cannot have this kind; use PERSON, GUEST or BOT")
 	case len(c.Data) > MaxData:
 		return tooLong("data", MaxData)
+	case len(c.StorageKey) != 0 && len(c.StorageKey) != StorageKeySize:
+		return malformed("storage_key does not have 32 bytes")
 	case len(c.Blocked) > MaxBlocked:
 		return tooMany("blocked", MaxBlocked)
 	}
@@ -99,6 +101,7 @@ func (im *importer) describeAccount(account uint64, c *ImportedAccount) {
 	profile.AvatarUri = c.AvatarUri
 	profile.AvatarFromHost = c.AvatarFromHost
 	profile.Data = c.Data
+	profile.StorageKey = c.StorageKey
 	im.adoptFiles(account, appendFileID(nil, c.AvatarUri))
 	im.put(profileKey(account), profile)
 }

@@ -36,6 +36,7 @@ const (
 	keyRemoved          = 'x' // servers that an operator has removed from the cluster
 	keyBucketGeneration = 'Q' // identifies the bucket of the cluster
 	keyBackupKey        = 'Y' // fingerprint of the key that encrypts backups
+	keyStorageSecret    = 'Z' // random value from which the storage keys of accounts are derived
 	keyRole             = 'l' // finds the accounts that are moderators of a room, or invited or banned
 	keyInvitation       = 'i' // finds the open invitations of an account
 	keyDetails          = 'c' // display name, topic, avatar and data of a room
@@ -130,6 +131,7 @@ var recordKinds = [256]recordKind{
 	keyRemoved:          {name: "RemovedServers", value: new(fsmpb.RemovedServers)},
 	keyBucketGeneration: {name: "BucketGeneration", value: new(fsmpb.BucketGeneration)},
 	keyBackupKey:        {name: "BackupKey", value: new(fsmpb.BackupKey)},
+	keyStorageSecret:    {name: "StorageSecret", valueSize: StorageKeySize},
 	keyRole:             {name: "RoleInRoom", key: "room, role, account", keySize: 24},
 	keyInvitation:       {name: "Invitation", key: "account, room", keySize: 16},
 	keyDetails:          {name: "RoomDetails", key: "room", keySize: 8, value: new(fsmpb.RoomDetails)},

@@ -24,6 +24,7 @@ func sinksKey() []byte             { return []byte{keySinks} }
 func removedServersKey() []byte    { return []byte{keyRemoved} }
 func bucketGenerationKey() []byte  { return []byte{keyBucketGeneration} }
 func backupFingerprintKey() []byte { return []byte{keyBackupKey} }
+func storageSecretKey() []byte     { return []byte{keyStorageSecret} }
 
 // Records by ID. The owner of a usage is an account or a pool. For files, it
 // can also be 0, which is the cluster.

@@ -2,6 +2,7 @@ package replica
 
 import (
 	"context"
+	cryptorand "crypto/rand"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -34,6 +35,8 @@ func newRaiseCommand(level uint32) *state.Command {
 	raise := &state.RaiseLevel{Level: level}
 	if level >= 3 {
 		raise.SkippedIds = minSkippedIDs + rand.Uint64N(maxSkippedIDs-minSkippedIDs)
+		raise.StorageSecret = make([]byte, state.StorageKeySize)
+		_, _ = cryptorand.Read(raise.StorageSecret) // never fails
 	}
 
 	c, _ := state.NewCommand(state.Actor{}, nil, raise) // fails only for invalid UTF-8

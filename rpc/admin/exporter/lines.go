@@ -37,6 +37,7 @@ func (e *exporter) writeUser(ctx context.Context, u *adminpb.ImportedUser) (err 
 			HideReadMarkers:     u.Privacy.GetHideReadMarkers(),
 			RejectNewContacts:   u.Privacy.GetRejectNewContacts(),
 			LoginTime:           formatTime(u.LoginTime),
+			StorageKey:          u.StorageKey,
 		},
 	}
 	l.DisplayName = u.DisplayName

@@ -240,6 +240,7 @@ func fillUser(rec *record, l *migration.Line) error {
 		CreateTime:          p.optionalTime("time", l.Time),
 		LoginTime:           p.optionalTime("login_time", l.LoginTime),
 		Blocked:             l.Blocks,
+		StorageKey:          l.StorageKey,
 		Privacy: &chatpb.Privacy{
 			HidePresence:      l.HidePresence,
 			HideReadMarkers:   l.HideReadMarkers,

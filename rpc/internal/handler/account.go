@@ -333,8 +333,17 @@ func (s accountService) findAccount(ctx context.Context, name string) ([]*chatpb
 func (s accountService) GetOwnAccount(
 	ctx context.Context, _ *chatpb.GetOwnAccountRequest,
 ) (*chatpb.GetOwnAccountResponse, error) {
-	a, err := s.accountByID(callerFromContext(ctx).Account)
-	return &chatpb.GetOwnAccountResponse{Account: s.markID(toOwnAccount(a))}, err
+	id := callerFromContext(ctx).Account
+	resp := &chatpb.GetOwnAccountResponse{}
+	return resp, s.withView(func(v *state.View) error {
+		a, _, err := v.Account(id)
+		if err != nil {
+			return err
+		}
+		resp.Account = s.markID(toOwnAccount(a))
+		resp.StorageKey, err = v.StorageKey(id)
+		return err
+	})
 }
 
 // maxBatchAccounts is the largest number of names in a call of

@@ -203,5 +203,6 @@ func (s hostService) exportUser(v *state.View, user string) (*adminpb.ImportedUs
 		CreateTime:          own.CreateTime,
 		LoginTime:           own.LoginTime,
 		Blocked:             a.Blocked,
+		StorageKey:          a.StorageKey,
 	}, err
 }

@@ -50,9 +50,13 @@ func (c *importCall) convertAccount(u *adminpb.ImportedUser) (*state.ImportedAcc
 		RejectNewContacts:   u.Privacy.GetRejectNewContacts(),
 		CreateTimeMs:        u.CreateTime.AsTime().UnixMilli(),
 		LoginTimeMs:         u.LoginTime.AsTime().UnixMilli(),
+		StorageKey:          u.StorageKey,
 	}
 	if kind := cmp.Or(out.Kind, state.Person); kind != state.Person && kind != state.Guest && kind != state.Bot {
 		return nil, grpcerr.Invalid("kind", "is not PERSON, GUEST or BOT")
+	}
+	if n := len(u.StorageKey); n != 0 && n != state.StorageKeySize {
+		return nil, grpcerr.Invalid("storage_key", "has %d bytes; it needs %d, or none", n, state.StorageKeySize)
 	}
 
 	for _, user := range u.Blocked {

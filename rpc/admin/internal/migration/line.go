@@ -76,6 +76,7 @@ type UserFields struct {
 	RejectNewContacts   bool     `json:"reject_new_contacts,omitempty"`
 	LoginTime           string   `json:"login_time,omitempty"`
 	Blocks              []string `json:"blocks,omitempty"`
+	StorageKey          []byte   `json:"storage_key,omitempty"`
 }
 
 // RoomFields are the fields of a room.
