@@ -58,7 +58,11 @@ class Cluster {
   }
 
   get room() {
-    return create(RoomSchema, { id: roomId, notificationSettings: this.settings });
+    return create(RoomSchema, {
+      id: roomId,
+      lastSeq: BigInt(this.messages.length),
+      notificationSettings: this.settings,
+    });
   }
 
   post(text) {
@@ -87,7 +91,7 @@ class Cluster {
     },
     getRoom: () => ({ room: this.room }),
     batchGetMessages: (r) => ({ messages: [this.messages[Number(r.seqs[0]) - 1]] }),
-    listMessages: () => ({ messages: this.messages.toReversed() }),
+    listMessages: () => ({ messages: this.messages.filter((m) => !m.isHidden).toReversed() }),
   };
 }
 
@@ -464,4 +468,41 @@ test("a waiting mute replaces one that has expired meanwhile", async (t) => {
   const { queue } = device.openTab();
   await device.connect(t);
   assert.deepEqual([queue.list, cluster.settings.muteEndTime], [[], muteEndTime]);
+});
+
+test("a message that was hidden before its lookup is not reported as not sent", async (t) => {
+  for (const hasLater of [false, true]) {
+    const { cluster, device } = start(t);
+    t.mock.timers.tick(60_000);
+    device.openTab().outbox.send(roomId, { text: "hello" });
+    await device.end(0, "response");
+    device.quit();
+    cluster.messages[1].isHidden = true;
+    if (hasLater) cluster.post("from ben");
+    if (hasLater) cluster.messages[2].sender = "ben";
+
+    t.mock.timers.tick(2 * day);
+    const { outbox } = device.openTab();
+    await device.connect(t);
+    const reasons = outbox.get(roomId).map((m) => reason(m.error));
+    assert.deepEqual(reasons, ["UNKNOWN_OUTCOME"]);
+    t.mock.timers.reset();
+  }
+});
+
+test("an operation that returns to an earlier value makes a new change", async () => {
+  const ids = [];
+  const unary = async (_method, _signal, _timeout, _header, request) => {
+    ids.push(request.operationId);
+    return { header: new Headers(), trailer: new Headers(), message: {} };
+  };
+  const op = new Operation({ transport: { unary }, newOperationId: () => `id${ids.length}` });
+
+  for (const topic of ["A", "B", "A", "A"]) await op.rooms.updateRoom({ roomId, topic });
+  assert.deepEqual(ids.splice(0), ["id0", "id1", "id2", "id2"]);
+
+  // A dialog with several steps repeats them all, and a room is created once.
+  for (const user of ["ann", "ben", "ann"]) await op.rooms.setRole({ roomId, user });
+  for (const name of ["a", "b", "a"]) await op.rooms.createRoom({ name });
+  assert.deepEqual(ids, ["id0", "id1", "id0", "id3", "id4", "id3"]);
 });

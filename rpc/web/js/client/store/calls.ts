@@ -1,4 +1,5 @@
 import { timestampMs } from "@bufbuild/protobuf/wkt";
+import type { CallOptions } from "@connectrpc/connect";
 import type { Client } from "../api/client.ts";
 import { Order, type Message, type SendRequest } from "../../gen/raftchat/v1/message_pb.ts";
 import type { Room } from "../../gen/raftchat/v1/room_pb.ts";
@@ -96,7 +97,7 @@ const clockSkew = 5000;
 interface SentResult {
   message?: Message;
 
-  /** All messages since the request were read, and none of the user's has lost its text. */
+  /** All messages since the request were read, none is hidden, and none of the user's has lost its text. */
   isCertain: boolean;
 
   /** The user has a later message with another text, which a hook may have changed. */
@@ -120,10 +121,16 @@ export async function findSent(
     (!request.data || m.data === request.data) &&
     uris(request).every((uri) => uris(m).includes(uri));
 
+  // A list omits the messages that the user has hidden, which leaves gaps.
+  let nextSeq = await readLastSeq(client, request, { signal, headers });
+
   const result = { isCertain: true, hasOthers: false };
   for (let i = 0; i < maxSentPages; i++) {
     const page = await client.messages.listMessages(query, { signal, headers });
     for (const m of page.messages) {
+      if (m.seq < nextSeq) result.isCertain = false;
+      nextSeq = m.seq - 1n;
+
       const delay = timestampMs(m.createTime!) - time;
       if (delay < -clockSkew) return result;
       if (m.sender !== user) continue;
@@ -131,8 +138,19 @@ export async function findSent(
       if (m.deleteTime || m.revision) result.isCertain = false;
       if (delay > 0) result.hasOthers = true;
     }
-    if (!page.nextPageToken) return result;
+    if (!page.nextPageToken) return { ...result, isCertain: result.isCertain && nextSeq === 0n };
     query.pageToken = page.nextPageToken;
   }
   return { isCertain: false };
+}
+
+/** readLastSeq returns the number of the last message in the target of a request. */
+async function readLastSeq(client: Client, { target }: SendRequest, o: CallOptions): Promise<bigint> {
+  const { to } = target!;
+  let roomId = to.case === "roomId" ? to.value : "";
+  if (to.case === "threadRoot") {
+    const { messages } = await client.messages.batchGetMessages({ roomId: to.value.roomId, seqs: [to.value.seq] }, o);
+    roomId = messages[0]?.threadId;
+  }
+  return roomId ? (await client.rooms.getRoom({ roomId }, o)).room!.lastSeq : 0n;
 }

@@ -11,6 +11,9 @@ import { mayPrecedeLog, reason, retryable, unknownOutcome, type ChatError } from
 /** The milliseconds for which a change waits for the cluster. */
 const patience = 300_000;
 
+/** These methods replace a value. */
+const setters = /^(Update|Set|Block|Archive|React|Pin|Save)/;
+
 /**
  * Operation makes the calls of a change for whose result the user waits, as in a
  * dialog. Create one when the dialog opens, and use it in place of the client:
@@ -34,6 +37,7 @@ export class Operation {
   #client: Client;
   #cancelled = new AbortController();
   #ids = new Map<string, string>(); // by request, unless the cluster has rejected it
+  #lastValues = new Map<string, string>(); // the last request of a setter, by its subject
   #unknown = new Set<string>(); // the requests that may have taken effect
 
   constructor(client: Client) {
@@ -68,6 +72,8 @@ export class Operation {
       return transport.unary(method, signal, timeoutMs, header, init, context);
 
     const key = `${method.parent.typeName} ${method.name} ${describe(method.input, init)}`;
+    if (setters.test(method.name)) this.#replaceValue(`${method.parent.typeName} ${method.name}`, init, key);
+
     const ownId = (init as { operationId?: string }).operationId;
     const operationId = ownId || this.#ids.get(key) || this.#client.newOperationId();
     const wasUnknown = this.#unknown.has(key);
@@ -89,6 +95,18 @@ export class Operation {
       }
       throw err;
     }
+  }
+
+  /**
+   * After the values A and B, another A is a new change. With the ID of the first
+   * A, the cluster would take it for a retry, and keep B.
+   */
+  #replaceValue(method: string, init: object, request: string) {
+    const { roomId, seq, key, user } = init as Record<string, unknown>;
+    const subject = [method, roomId, seq, key, user].join(" ");
+    const last = this.#lastValues.get(subject);
+    if (last && last !== request) this.#ids.delete(last);
+    this.#lastValues.set(subject, request);
   }
 }
 
