@@ -161,8 +161,9 @@ func newFileHeader(file *chatpb.Attachment, save bool) http.Header {
 	h.Set("Content-Type", mediaType)
 	h.Set("Content-Disposition", disposition+formatFileName(file.Name))
 	h.Set("ETag", fmt.Sprintf(`"%x"`, file.Sha256))
-	// A browser keeps the file, but asks each time whether it may still use it.
-	h.Set("Cache-Control", "private, no-cache, no-transform")
+	// A copy in the browser's cache would stay readable after the login has
+	// ended, and after the deletion of the file.
+	h.Set("Cache-Control", "no-store, no-transform")
 	// nginx would copy the file to its disk, and serve it after its deletion.
 	h.Set("X-Accel-Buffering", "no")
 	return h

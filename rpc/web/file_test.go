@@ -210,7 +210,7 @@ func TestFiles_Headers(t *testing.T) {
 				"X-Content-Type-Options":       "nosniff",
 				"Referrer-Policy":              "no-referrer",
 				"Cross-Origin-Resource-Policy": "same-origin",
-				"Cache-Control":                "private, no-cache, no-transform",
+				"Cache-Control":                "no-store, no-transform",
 			} {
 				if got := res.Header.Get(name); got != want {
 					t.Errorf("%s: %s is %q, want %q", tt.path, name, got, want)
