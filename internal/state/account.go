@@ -166,6 +166,7 @@ func (t *tx) removeAccount(account uint64, a *fsmpb.Account, erase bool) *Result
 	t.unlistGuest(account, a)
 	t.endSessions(account, a)
 	t.remove(activeRoomsKey(account))
+	t.removeRecentChanges(account)
 	nextRoom := t.revokeInRooms(account, 0, true)
 	for _, room := range t.invitations(account) {
 		t.endInvitation(account, room)

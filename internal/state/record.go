@@ -37,6 +37,7 @@ const (
 	keyBucketGeneration = 'Q' // identifies the bucket of the cluster
 	keyBackupKey        = 'Y' // fingerprint of the key that encrypts backups
 	keyStorageSecret    = 'Z' // random value from which the storage keys of accounts are derived
+	keyRecentChanges    = 'z' // times of the last changes of an account, see operation_change.go
 	keyRole             = 'l' // finds the accounts that are moderators of a room, or invited or banned
 	keyInvitation       = 'i' // finds the open invitations of an account
 	keyDetails          = 'c' // display name, topic, avatar and data of a room
@@ -132,6 +133,7 @@ var recordKinds = [256]recordKind{
 	keyBucketGeneration: {name: "BucketGeneration", value: new(fsmpb.BucketGeneration)},
 	keyBackupKey:        {name: "BackupKey", value: new(fsmpb.BackupKey)},
 	keyStorageSecret:    {name: "StorageSecret", valueSize: StorageKeySize},
+	keyRecentChanges:    {name: "RecentChanges", key: "account", keySize: 8, valueSize: anySize, uncached: true},
 	keyRole:             {name: "RoleInRoom", key: "room, role, account", keySize: 24},
 	keyInvitation:       {name: "Invitation", key: "account, room", keySize: 16},
 	keyDetails:          {name: "RoomDetails", key: "room", keySize: 8, value: new(fsmpb.RoomDetails)},

@@ -39,6 +39,8 @@ func usageKey(owner uint64) []byte         { return key(keyUsage, owner) }
 func fileUsageKey(owner uint64) []byte     { return key(keyFileUsage, owner) }
 func parseIDKey(k []byte) (id uint64)      { return keyNumber(k, 0) }
 
+func recentChangesKey(account uint64) []byte { return key(keyRecentChanges, account) }
+
 // Records by name. The name of a keyed room is the key that the application has
 // given it.
 

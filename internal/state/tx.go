@@ -109,7 +109,9 @@ func (t *tx) applyPayload(d decodedCommand) *Result {
 	if r.Reason == fsmpb.Reason_REASON_UNSPECIFIED {
 		t.startRevocations()
 		t.announceLargeRooms()
-		if rejection := t.trackFiles(); rejection != nil {
+		if rejection := t.orderChange(d.payload); rejection != nil {
+			r = rejection
+		} else if rejection := t.trackFiles(); rejection != nil {
 			r = rejection
 		} else if rejection := t.settleCharges(d); rejection != nil {
 			r = rejection
