@@ -88,6 +88,14 @@ func TestAdmin(t *testing.T) {
 	a.want("read-messages key=order:1", `\(system\) +order +placed\n.* alice +- +thanks`)
 	a.want("read-messages key=order:2", "error: .*no such room")
 
+	a.want("set-record-keeping key=order:1", "error: .*nothing to change")
+	a.want("set-record-keeping key=order:1 --legal-hold", `r\d+ +true +true`)
+	a.want("list-rooms order:1", `key=order:1 \(legal hold\)`)
+	a.want("delete-messages key=order:1:2 --yes", "done")
+	a.want("read-versions key=order:1:2", `deletion +\(application\) +0 +thanks`)
+	a.want("delete-room key=order:1 --yes", "error: .*legal hold")
+	a.want("set-record-keeping key=order:1 --legal-hold=false --keep-versions=false --yes", `r\d+ +false +false`)
+
 	a.checkImport()
 	a.checkSettings()
 

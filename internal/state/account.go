@@ -163,6 +163,10 @@ func (t *tx) deleteAccount(c *DeleteAccount) *Result {
 // messages of the account remain. They refer to its record, which remains
 // without personal data.
 func (t *tx) removeAccount(account uint64, a *fsmpb.Account, erase bool) *Result {
+	if r := t.checkLegalHolds(account); r != nil {
+		return r
+	}
+
 	t.unlistGuest(account, a)
 	t.endSessions(account, a)
 	t.remove(activeRoomsKey(account))
@@ -180,7 +184,9 @@ func (t *tx) removeAccount(account uint64, a *fsmpb.Account, erase bool) *Result
 	}
 	if erase {
 		t.set(erasedAccountKey(account), nil)
-		t.eraseDeletedAccounts(a.Name)
+		if _, r := t.eraseDeletedAccounts(a.Name); r != nil {
+			return r
+		}
 	} else {
 		t.keepErasable(account, a.Name)
 		t.leavePool(account) // an erased account leaves after its refunds

@@ -74,15 +74,17 @@ func (v *View) ErasureRange(account, room uint64) (r ErasureRange, ok bool, err 
 func (v *View) MessagesToErase(
 	room, first, last uint64, isErased func(account uint64) bool,
 ) (commands []*EraseMessages, firstMS int64, err error) {
-	latest := map[uint64]*EraseMessages{} // by account
-	add := func(account, seq uint64) {
+	latest := map[uint64]*EraseMessages{}   // by account
+	versions := map[*EraseMessages]uint32{} // that each command removes
+	add := func(account, seq uint64, m *fsmpb.Message) {
 		c := latest[account]
-		if c == nil || len(c.Seqs) == MaxDelete {
+		if c == nil || len(c.Seqs) == MaxDelete || versions[c] >= maxCleanup {
 			c = &EraseMessages{Account: account, Room: room}
 			latest[account] = c
 			commands = append(commands, c)
 		}
 		c.Seqs = append(c.Seqs, seq)
+		versions[c] += m.Versions
 	}
 
 	parent := v.parentOf(v.room(room))
@@ -97,11 +99,11 @@ func (v *View) MessagesToErase(
 
 		_, seq := parseMessageKey(k)
 		switch requester := v.erasedWith(parent, &m); {
-		case m.DeleteTimeMs != 0:
+		case m.DeleteTimeMs != 0 && m.Versions == 0:
 		case isErased(m.Sender):
-			add(m.Sender, seq)
+			add(m.Sender, seq, &m)
 		case isErased(requester):
-			add(requester, seq)
+			add(requester, seq, &m)
 		}
 		return true
 	})

@@ -97,15 +97,17 @@ func (v *View) IsGuest(account uint64) (bool, error) { return v.isGuest(account)
 func (w *Viewer) IsGuest(account uint64) (bool, error) { return w.view.IsGuest(account) }
 
 // ExpiredGuests returns up to limit accounts of guests that have expired at
-// nowMS, so that the leader can propose [ExpireGuest] for them. nowMS may be
-// later than log time.
+// nowMS, so that the leader can propose [ExpireGuest] for them. It omits those
+// that a legal hold keeps. nowMS may be later than log time.
 func (v *View) ExpiredGuests(nowMS int64, limit int) (accounts []uint64, err error) {
 	v.scanPrefix(guestPrefix(), func(k, _ []byte) bool {
 		loginMS, account := parseGuestKey(k)
 		if !guestExpired(loginMS, nowMS) {
 			return false
 		}
-		accounts = append(accounts, account)
+		if v.findHeldRoom(account) == 0 {
+			accounts = append(accounts, account)
+		}
 		return len(accounts) < limit
 	})
 	return accounts, v.err

@@ -111,13 +111,15 @@ func (t *tx) keepErasable(account uint64, name string) {
 }
 
 // eraseDeletedAccounts begins the erasure of the recently deleted accounts that
-// had a name. It returns false if there are none.
-func (t *tx) eraseDeletedAccounts(name string) bool {
+// had a name. found is false if there are none.
+func (t *tx) eraseDeletedAccounts(name string) (found bool, rejection *Result) {
 	hash := erasableNameHash(name)
 	for _, account := range t.skeleton(hash).ErasableAccounts {
-		t.set(erasedAccountKey(account), nil)
+		if r := t.beginErasure(account); r != nil {
+			return true, r
+		}
 	}
-	return t.releaseName(hash)
+	return t.releaseName(hash), nil
 }
 
 // erasableNameHash is like deletedNameHash, for the record of keepErasable.

@@ -107,11 +107,11 @@ func (t *tx) revokeInRooms(account, first uint64, isDeleted bool) (next uint64) 
 }
 
 // abandonDirectRoom deletes a direct room of a deleted account, unless the other
-// account can still read the room.
+// account can still read the room, or the room keeps a record.
 func (t *tx) abandonDirectRoom(room uint64, rec *fsmpb.Room, account uint64) {
 	peer := directPeer(rec, account)
 	hasReader := peer != account && t.activeAccount(peer) != nil
-	if !hasReader && rec.DeleteTimeMs == 0 {
+	if !hasReader && !rec.KeepsVersions && rec.DeleteTimeMs == 0 {
 		t.removeRoom(room, rec)
 	}
 }

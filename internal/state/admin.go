@@ -112,8 +112,12 @@ func (t *tx) adminDeleteAccount(c *AdminDeleteAccount) *Result {
 	if r == nil {
 		return t.removeAccount(account, a, c.Erase)
 	}
-	if c.Erase && t.eraseDeletedAccounts(c.Name) {
-		return &Result{}
+	if !c.Erase {
+		return r
+	}
+
+	if found, rejection := t.eraseDeletedAccounts(c.Name); found {
+		return cmp.Or(rejection, &Result{})
 	}
 	return r
 }
@@ -193,8 +197,11 @@ func isManaged(rec *fsmpb.Room) bool {
 // adminDeleteRoom deletes any room, also a direct room.
 func (t *tx) adminDeleteRoom(c *AdminDeleteRoom) *Result {
 	rec := t.room(c.Room)
-	if !isManaged(rec) {
+	switch {
+	case !isManaged(rec):
 		return newRejection(fsmpb.Reason_REASON_NO_SUCH_ROOM)
+	case rec.LegalHold:
+		return onLegalHold("the room cannot be deleted; end its hold first")
 	}
 	return t.removeRoom(c.Room, rec)
 }
@@ -208,7 +215,7 @@ func (t *tx) adminDeleteMessages(c *AdminDeleteMessages) *Result {
 			return nil, newRejection(fsmpb.Reason_REASON_NO_SUCH_MESSAGE)
 		}
 		if c.EraseDeletedSenders && m.Sender != 0 && t.activeAccount(m.Sender) == nil {
-			t.set(erasedAccountKey(m.Sender), nil)
+			return m, t.beginErasure(m.Sender)
 		}
 		return m, nil
 	})

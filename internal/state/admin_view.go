@@ -26,7 +26,7 @@ func (v *View) ManagedRooms(account, above uint64, limit int, q *NameQuery, f fu
 			return true
 		}
 
-		r := newRoom(id, rec, v.details(id))
+		r := newManagedRoom(id, rec, v.details(id))
 		if rec.Kind == DirectRoom {
 			r.OtherMembers = v.otherMembers(id, 0)
 		}
@@ -66,7 +66,7 @@ func (v *View) managedRoomOf(account, id uint64) (r Room, isListed bool) {
 	}
 
 	m := v.member(account, id)
-	r = newRoom(id, rec, v.details(id))
+	r = newManagedRoom(id, rec, v.details(id))
 	r.Role = roleOf(rec, account, m)
 	r.Peer = v.accountName(directPeer(rec, account))
 
@@ -107,7 +107,7 @@ func (v *View) Reports(resolved bool, above uint64, limit int, f func(ManagedRep
 		return room == nil || f(ManagedReport{
 			Report:         v.reportView(id, &rec),
 			TimeMS:         rec.TimeMs,
-			Room:           newRoom(parent, room, v.details(parent)),
+			Room:           newManagedRoom(parent, room, v.details(parent)),
 			MessageDeleted: m == nil || m.DeleteTimeMs != 0 || room.DeleteTimeMs != 0,
 			ResolveTimeMS:  rec.ResolveTimeMs,
 			Resolver:       v.accountName(rec.Resolver),

@@ -23,6 +23,8 @@ func (t *tx) deleteRoom(c *DeleteRoom) *Result {
 		return newRejection(fsmpb.Reason_REASON_DIRECT_ROOM)
 	case roleOf(rec, t.account, m) != RoleOwner:
 		return notAllowed("only the owner can delete a room; ask the owner or an operator, or leave the room")
+	case rec.KeepsVersions:
+		return notAllowed("this room keeps a record, so only an operator can delete it; ask one, or leave the room")
 	}
 	return t.removeRoom(c.Room, rec)
 }
@@ -62,6 +64,8 @@ func (t *tx) trimRoom(c *TrimRoom) *Result {
 		return outdated("the room does not exist")
 	case c.FirstSeq > rec.LastSeq+1:
 		return malformed("first_seq is after the end of the room")
+	case t.parentOf(rec).GetLegalHold():
+		return onLegalHold("no message expires during the hold; read the state again")
 	case rec.Kind == Thread && rec.RootSeq >= t.parentOf(rec).GetFirstSeq():
 		return invalid("the root of the thread still exists; trim the parent room first")
 	}
@@ -113,6 +117,7 @@ func (t *tx) removeMessages(room uint64, rec *fsmpb.Room, below uint64) (mention
 			t.remove(k)
 		}
 		t.removeReactions(room, rec, seq, m)
+		t.removeVersions(room, seq, m)
 		t.detachFiles(m)
 		if !m.Silent {
 			mentions = append(mentions, mentionsOf(m)...)
@@ -243,7 +248,7 @@ func (t *tx) cleanThread(thread uint64) {
 }
 
 // eraseMessages deletes messages that an erased account has sent or requested,
-// and its reactions to other messages.
+// with their versions, and its reactions to other messages.
 func (t *tx) eraseMessages(c *EraseMessages) *Result {
 	switch {
 	case !t.reader.account(c.Account).GetDeleted():
@@ -255,13 +260,22 @@ func (t *tx) eraseMessages(c *EraseMessages) *Result {
 	deleted := 0
 	for _, seq := range c.Seqs {
 		m := t.loadMessage(c.Room, seq)
-		if m == nil || m.DeleteTimeMs != 0 {
+		if m == nil {
 			continue
 		}
-		if m.Sender == c.Account || t.erasedWith(m.parent, m.Message) == c.Account {
+
+		isErased := m.Sender == c.Account || t.erasedWith(m.parent, m.Message) == c.Account
+		isDeleted := m.DeleteTimeMs != 0
+		switch {
+		case isErased && !isDeleted:
+			t.removeVersions(c.Room, seq, m.Message)
 			t.deleteMessage(m)
 			deleted++
-		} else if t.has(reactionsKey(c.Room, seq, c.Account)) {
+		case isErased && m.Versions > 0: // members see no change
+			t.charge(messagePayer(m.Message), -m.VersionBytes)
+			t.removeVersions(c.Room, seq, m.Message)
+			t.put(messageKey(c.Room, seq), m.Message)
+		case !isDeleted && t.has(reactionsKey(c.Room, seq, c.Account)):
 			t.removeReactionsOf(m, c.Account)
 		}
 	}
@@ -360,7 +374,7 @@ func (v *View) FirstUnexpired(room uint64, nowMS int64, settings *Settings) (seq
 	if rec == nil || rec.DeleteTimeMs != 0 {
 		return 0, false, v.err
 	}
-	retention := retentionMS(v.parentOf(rec).GetRules(), settings)
+	retention := expiryMS(v.parentOf(rec), settings)
 	first := firstSeq(rec)
 	if retention == 0 {
 		return first, false, v.err

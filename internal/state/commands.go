@@ -95,6 +95,8 @@ type (
 	AdminResolveReport  = fsmpb.AdminResolveReport
 	AdminUpdateSettings = fsmpb.AdminUpdateSettings
 
+	AdminSetRecordKeeping = fsmpb.AdminSetRecordKeeping
+
 	EnsureRoom    = fsmpb.EnsureRoom
 	RemoveMembers = fsmpb.RemoveMembers
 	PostMessage   = fsmpb.PostMessage
@@ -271,11 +273,15 @@ var commandKinds, kindsByPayload = byKind(
 			"raftchat.fsm.v1.ImportMessages.Details.hides_audience": 3,
 			"raftchat.fsm.v1.ImportMessages.Details.archived":       3,
 			"raftchat.fsm.v1.ImportMessages.Account.storage_key":    3,
+			"raftchat.fsm.v1.ImportMessages.Details.keeps_versions": 3,
+			"raftchat.fsm.v1.ImportMessages.Details.legal_hold":     3,
+			"raftchat.fsm.v1.ImportMessages.Message.versions":       3,
 		},
 	}),
 	newKind((*tx).adminReleaseName, commandKind{admin: true}),
 	newKind((*tx).adminSetRole, commandKind{admin: true}),
 	newKind((*tx).adminDeleteRoom, commandKind{admin: true}),
+	newKind((*tx).adminSetRecordKeeping, commandKind{admin: true, level: 3}),
 	newKind((*tx).adminDeleteMessages, commandKind{admin: true}),
 	newKind((*tx).adminResolveReport, commandKind{admin: true}),
 	newKind((*tx).adminUpdateSettings, commandKind{admin: true}),
@@ -283,7 +289,10 @@ var commandKinds, kindsByPayload = byKind(
 		hostOnly: true,
 		addsData: true,
 		scans:    true,
-		fields:   map[protoreflect.FullName]uint32{"raftchat.fsm.v1.EnsureRoom.archived": 3},
+		fields: map[protoreflect.FullName]uint32{
+			"raftchat.fsm.v1.EnsureRoom.archived":      3,
+			"raftchat.fsm.v1.EnsureRoom.keep_versions": 3,
+		},
 	}),
 	newKind((*tx).removeMembers, commandKind{hostOnly: true, scans: true}),
 	newKind((*tx).postMessage, commandKind{hostOnly: true, addsData: true}),

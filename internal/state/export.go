@@ -58,6 +58,7 @@ type ExportedMessage struct {
 	IsGone         bool
 	ShowsRequester bool                // Message.Requester is set in either case
 	Reactors       map[string][]string // by the key of the reaction
+	Versions       []Version
 }
 
 // ExportedMembership is the role of a user in the room, the user's hidden
@@ -123,8 +124,8 @@ type roomExport struct {
 // ExportRooms returns a page of the records of some rooms. Each room has an
 // [ExportedRoom], its bans, each [ExportedMessage] with the replies after their
 // root, and then each other [ExportedMembership]. next is the zero value after
-// the last page. It skips deleted rooms, and all that is deleted, erased or
-// expired at nowMS, even if the cleanup has not reached it.
+// the last page. It skips deleted rooms, deleted messages without versions, and
+// all that is erased or expired at nowMS, even if the cleanup has not reached it.
 func (v *View) ExportRooms(
 	rooms []uint64, from RoomExportCursor, nowMS int64,
 ) (records []any, next RoomExportCursor, err error) {
@@ -153,7 +154,7 @@ func (e *roomExport) exportRoom(room uint64) (isDone bool) {
 	}
 
 	e.cutoffMS = 0
-	if retention := retentionMS(e.rec.Rules, e.settings()); retention != 0 {
+	if retention := expiryMS(e.rec, e.settings()); retention != 0 {
 		e.cutoffMS = e.nowMS - retention
 	}
 
@@ -179,7 +180,7 @@ func (e *roomExport) add(record any, bytes int) {
 }
 
 func (e *roomExport) addRoom() (isDone bool) {
-	r := ExportedRoom{Room: newRoom(e.id, e.rec, e.details(e.id)), SourceID: e.exportID(e.id)}
+	r := ExportedRoom{Room: newManagedRoom(e.id, e.rec, e.details(e.id)), SourceID: e.exportID(e.id)}
 	r.Archived = e.rec.ArchivedForAll
 	if e.rec.Kind == DirectRoom {
 		opener := e.rec.Pair[0]
@@ -297,10 +298,11 @@ func (e *roomExport) scanMessages(
 	return true
 }
 
-// isPresent reports whether a message has content that users may still read.
+// isPresent reports whether a message has content that users may still read, or
+// versions that the application may read.
 func (e *roomExport) isPresent(m *fsmpb.Message) bool {
 	hasContent := m.GetText() != "" || m.GetData() != "" || len(m.GetAttachments()) > 0
-	return hasContent && m.DeleteTimeMs == 0 && m.TimeMs >= e.cutoffMS &&
+	return (hasContent || m.GetVersions() > 0) && m.TimeMs >= e.cutoffMS &&
 		!e.isErased(m.Sender) && !e.isErased(e.erasedWith(e.rec, m))
 }
 
@@ -343,14 +345,19 @@ func (e *roomExport) addMessage(room uint64, m *fsmpb.Message, place MessagePlac
 			out.Mentions = append(out.Mentions, name)
 		}
 	}
-	if m.ReplyTo != 0 && (m.ReplyTo < firstSeq(e.room(room)) || !e.isPresent(e.message(room, m.ReplyTo))) {
+	out.Versions = e.versions(room, seq, m, e.name)
+	if len(out.Versions) > 0 { // a deleted message has its quote only there
+		out.ReplyTo = out.Versions[0].Content.ReplyTo
+	}
+	if out.ReplyTo != 0 && (out.ReplyTo < firstSeq(e.room(room)) || !e.isPresent(e.message(room, out.ReplyTo))) {
 		out.ReplyTo = 0
 	}
 
 	if len(m.Reactions) > 0 {
 		out.Reactors = e.readReactors(room, seq, m)
 	}
-	e.add(out, out.Bytes())
+	e.cost += len(out.Versions)
+	e.add(out, out.Bytes()+int(m.VersionBytes))
 }
 
 // readReactors omits the reactions that an erasure or a ban is about to remove.

@@ -8,8 +8,8 @@ import (
 
 // A file is used at most once: by one message of its uploader, or as one
 // avatar. So its record can name the one place whose readers may download it,
-// and the end of that place is the end of the file. Only reports keep it
-// longer.
+// and the end of that place is the end of the file. Only reports and the
+// versions of its message keep it longer.
 
 // attachFiles replaces the attachments of the message seq of a room. It returns
 // a rejection if the sender may not use one of the stored files.
@@ -187,9 +187,9 @@ func (t *tx) useFile(id string, use fileUse) (rejection *Result) {
 	return nil
 }
 
-// releaseFile ends the use of a file.
+// releaseFile ends the use of a file, unless a version has it.
 func (t *tx) releaseFile(id string) {
-	if f := t.file(id); f != nil {
+	if f := t.file(id); f != nil && !f.InVersion {
 		f.Status = fileEvidence
 		t.keepOrQueue(id, f)
 	}

@@ -48,7 +48,7 @@ const (
 // a malformed ID. nowMS may be later than log time.
 func (v *View) File(account uint64, id string, nowMS int64) (File, error) {
 	f := v.file(id)
-	access := v.fileAccess(account, f, max(nowMS, v.meta.TimeMs))
+	access := v.fileAccess(account, id, f, max(nowMS, v.meta.TimeMs))
 	if access == 0 || v.err != nil {
 		return File{}, cmp.Or(v.err, chaterr.ErrNoSuchFile)
 	}
@@ -72,7 +72,7 @@ func (v *View) File(account uint64, id string, nowMS int64) (File, error) {
 }
 
 // fileAccess returns 0 if an account may not read a file, which may be nil.
-func (v *View) fileAccess(account uint64, f *fsmpb.File, nowMS int64) FileAccess {
+func (v *View) fileAccess(account uint64, id string, f *fsmpb.File, nowMS int64) FileAccess {
 	status := f.GetStatus()
 	isHost := account == Host
 	switch {
@@ -80,7 +80,7 @@ func (v *View) fileAccess(account uint64, f *fsmpb.File, nowMS int64) FileAccess
 		return FileOfReport
 	case status == fileUnused && (isHost || account == f.Account) && v.activeAccount(f.Account) != nil:
 		return FileOfUploader
-	case status == fileInMessage && v.readsFileOfMessage(account, f, nowMS):
+	case status == fileInMessage && v.readsFileOfMessage(account, id, f, nowMS):
 		return FileOfMessage
 	case status == fileRoomAvatar && v.seesRoom(account, f.Room):
 		return FileOfRoom
@@ -92,22 +92,26 @@ func (v *View) fileAccess(account uint64, f *fsmpb.File, nowMS int64) FileAccess
 }
 
 // readsFileOfMessage reports whether [View.Messages] returns the message of a
-// file to an account. The sender can read it in any case, as in an export.
+// file to an account. The sender can read it in any case, as in an export. Only
+// [Host] reads a file that is left in the versions of the message.
 //
 // The messages of an erased account and expired messages stay until the cleanup
 // reaches them. Their files do not wait for that.
-func (v *View) readsFileOfMessage(account uint64, f *fsmpb.File, nowMS int64) (ok bool) {
+func (v *View) readsFileOfMessage(account uint64, id string, f *fsmpb.File, nowMS int64) (ok bool) {
 	parent := v.parentOf(v.room(f.Room))
 	message := v.message(f.Room, f.Seq)
 	if message == nil || v.has(erasedAccountKey(f.Account)) ||
 		v.has(erasedAccountKey(v.erasedWith(parent, message))) {
 		return false
 	}
+	if f.InVersion && account != Host && !slices.Contains(filesOf(message.Attachments), id) {
+		return false
+	}
 
 	if account == f.Account {
 		account = Host
 	}
-	retention := retentionMS(parent.GetRules(), v.settings())
+	retention := expiryMS(parent, v.settings())
 	_, err := v.Messages(account, f.Room, f.Seq, f.Seq, AllMessages, false, 1, func(m Message) bool {
 		ok = retention == 0 || nowMS-m.TimeMS <= retention
 		return true

@@ -159,12 +159,17 @@ func (t *tx) updateKeyedRoom(room uint64, rec *fsmpb.Room, c *EnsureRoom) {
 		details.AvatarFromHost = *c.AvatarUri != ""
 	}
 
+	beginsRecord := c.KeepVersions && !rec.KeepsVersions
 	if !proto.Equal(details, former) {
 		details.Payer = t.payer()
-	} else if proto.Equal(rules, rec.Rules) {
+	} else if proto.Equal(rules, rec.Rules) && !beginsRecord {
 		return
 	}
 
+	if beginsRecord {
+		rec.KeepsVersions = true
+		details.RecordKeepingTimeMs = t.newestTime(details.RecordKeepingTimeMs)
+	}
 	if rec.Rules != nil {
 		t.voidInvitationsByRule(room, details, rec.Rules, rules)
 	}
@@ -284,7 +289,7 @@ func (t *tx) updatePost(c *UpdatePost) *Result {
 
 	t.account = m.Sender
 	defer func() { t.account = 0 }()
-	return t.editMessage(m, c.Update)
+	return t.editMessage(m, c.Update, 0)
 }
 
 // appendPost appends to any open message, as its sender would.
@@ -377,7 +382,7 @@ func (v *View) HostRoom(room uint64) (Room, error) {
 	if rec == nil {
 		return Room{}, cmp.Or(v.err, chaterr.ErrNoSuchRoom)
 	}
-	r := newRoom(room, rec, v.details(room))
+	r := newManagedRoom(room, rec, v.details(room))
 	r.Archived = rec.ArchivedForAll
 	return r, v.err
 }

@@ -39,7 +39,7 @@ const (
 
 // ImportCost returns the work to import a message, in the unit of [Cost].
 func ImportCost(m *ImportedMessage) int {
-	cost := 1 + len(m.Mentions) + len(filesOf(m.Attachments))
+	cost := 1 + len(m.Mentions) + len(filesOf(m.Attachments)) + versionsCost(m.Versions)
 	for _, r := range m.Reactions {
 		cost += len(r.Users)
 	}
@@ -183,13 +183,16 @@ func checkImportedMessage(m *ImportedMessage, isUnknown func(user uint32) bool) 
 		}
 	}
 
-	if m.Deleted {
-		return nil
+	if slices.ContainsFunc(m.Versions, func(v *ImportedVersion) bool { return v.Editor != nil && isUnknown(*v.Editor) }) {
+		return malformed("an editor is not among the users of the import")
+	}
+	if r := checkVersions(m); r != nil || m.Deleted {
+		return r
 	}
 	return cmp.Or(checkContent(m, m.Type), checkChoices(m.Choices))
 }
 
-func hasSender(m *ImportedMessage) bool { return !m.System && !m.Deleted }
+func hasSender(m *ImportedMessage) bool { return !m.System && (!m.Deleted || len(m.Versions) > 0) }
 
 // openRoom finds or creates the room, and adds its members. It returns a result
 // if the command ends here.
@@ -279,6 +282,11 @@ func (im *importer) addListedMember(account uint64) (rejection *Result) {
 func (im *importer) describeRoom(c *ImportedDetails) (rejection *Result) {
 	room := im.room
 	room.rec.CreateTimeMs = pastTime(c.CreateTimeMs, im.nowMS)
+	room.rec.KeepsVersions = c.KeepsVersions || c.LegalHold
+	if r := im.setLegalHold(room.id, room.rec, c.LegalHold); r != nil {
+		return r
+	}
+
 	if room.rec.Kind == DirectRoom {
 		im.put(roomKey(room.id), room.rec)
 		return nil
@@ -437,7 +445,7 @@ func (im *importer) appendMessage(to *conversation, m *ImportedMessage) (outcome
 	to.changed = true
 
 	if m.Deleted {
-		msg.DeleteTimeMs = m.TimeMs
+		im.fillDeleted(to, seq, msg, m)
 	} else {
 		im.fillMessage(to, seq, msg, m)
 	}
@@ -466,17 +474,11 @@ func (im *importer) fillMessage(to *conversation, seq uint64, msg *fsmpb.Message
 		im.sentSeqs[msg.Sender] = max(im.sentSeqs[msg.Sender], cmp.Or(to.rec.RootSeq, seq))
 	}
 
+	im.addVersions(to.id, seq, msg, m.Versions)
 	im.adoptFiles(msg.Sender, filesOf(m.Attachments))
 	rejection := im.attachFiles(to.id, seq, msg, m.Attachments)
 	im.rejection = cmp.Or(im.rejection, rejection)
-
-	// The source has decided who may be mentioned. Its user may have left the
-	// room since, or may join it after this message.
-	for _, name := range m.Mentions {
-		if account := im.accountID(name); account != 0 && !slices.Contains(msg.Mentions, account) {
-			msg.Mentions = append(msg.Mentions, account)
-		}
-	}
+	msg.Mentions = im.findMentioned(m.Mentions)
 
 	if requester := im.requesterOf(m); requester != 0 {
 		msg.Requester = requester

@@ -59,6 +59,12 @@ const (
 	// MaxHide is the maximum number of messages that one command can hide, and
 	// MaxDelete is the maximum number that one command can delete.
 	MaxHide, MaxDelete = 100, 100
+	// MaxVersions is the number of versions that edits can give a message, and
+	// MaxVersionBytes the limit for their charges. The deletion adds one more
+	// version. A message with all of them fits into one call of an import.
+	MaxVersions, MaxVersionBytes = 100, 256 << 10
+	// MaxLegalHolds is the maximum number of rooms on a legal hold.
+	MaxLegalHolds = 10_000
 	// MaxTrim is the maximum number of messages that one TrimRoom removes.
 	MaxTrim = maxCleanup
 	// MaxMentions is the maximum number of accounts that a message can mention.

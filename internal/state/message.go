@@ -383,11 +383,12 @@ func (t *tx) updateMessage(c *UpdateMessage) *Result {
 	}
 
 	t.inheritRequester(m.Message)
-	return t.editMessage(m, c)
+	return t.editMessage(m, c, t.account)
 }
 
-// editMessage carries out an edit that the actor may make.
-func (t *tx) editMessage(m *openedMessage, c *UpdateMessage) *Result {
+// editMessage carries out an edit that the actor may make. editor is 0 if the
+// application makes it.
+func (t *tx) editMessage(m *openedMessage, c *UpdateMessage, editor uint64) *Result {
 	if m.StreamState == StreamOpen { // the offsets of its writer must stay valid
 		return newRejection(fsmpb.Reason_REASON_STREAM_OPEN)
 	}
@@ -395,11 +396,16 @@ func (t *tx) editMessage(m *openedMessage, c *UpdateMessage) *Result {
 		return newRejection(fsmpb.Reason_REASON_REVISION_CHANGED)
 	}
 
+	replaced := t.beginEdit(m, c)
 	if r := t.attachFiles(c.Room, c.Seq, m.Message, c.Attachments); r != nil {
 		return r
 	}
 	mentionedBefore := mentionsOf(m.Message)
 	t.setContent(c.Room, m.Message, c, sightOf(c.HideAudience))
+	if r := t.keepEdited(m, replaced, editor); r != nil {
+		return r
+	}
+
 	for _, account := range m.Mentions {
 		if m.isThread() && !slices.Contains(mentionedBefore, account) {
 			t.addFollowers(c.Room, c.Seq-1, account)
@@ -424,7 +430,7 @@ func (t *tx) editMessage(m *openedMessage, c *UpdateMessage) *Result {
 }
 
 // deleteMessages deletes messages for all members. Only their positions,
-// senders, times and threads remain.
+// senders, times, threads and versions remain.
 func (t *tx) deleteMessages(c *DeleteMessages) *Result {
 	windowMS := t.settings().GetDeleteWindowMs()
 	return t.deleteEach(c.Room, c.Seqs, func(seq uint64) (*openedMessage, *Result) {
@@ -465,6 +471,7 @@ func (t *tx) deleteEach(room uint64, seqs []uint64, open func(seq uint64) (*open
 			return r
 		}
 		if m.DeleteTimeMs == 0 {
+			t.keepDeleted(m)
 			t.deleteMessage(m)
 			deleted++
 		}
@@ -495,6 +502,8 @@ func (t *tx) deleteMessage(m *openedMessage) {
 		Requester:         m.Requester,
 		Payer:             m.Payer,
 		PaidAnswers:       m.PaidAnswers,
+		Versions:          m.Versions,
+		VersionBytes:      m.VersionBytes,
 	}
 
 	t.recordMessage(m, nil)

@@ -34,6 +34,7 @@ type model struct {
 	backupKey        string
 	removed          []string // ID of each removed server and its operator, in the order of the marks
 	index            uint64   // of the current entry
+	actor            uint64   // of the current command
 	sinks            map[string]*modelSink
 	reports          []uint64
 	files            map[string]*modelFile
@@ -110,6 +111,7 @@ func (m *model) apply(actor Actor, operationID []byte, payload proto.Message) *R
 		return first
 	}
 
+	m.actor = actor.Account
 	r := &Result{}
 	r.Reason = m.applyPayload(actor, payload, r)
 	if r.Reason != fsmpb.Reason_REASON_UNSPECIFIED {
@@ -215,6 +217,9 @@ func (m *model) applyPayload(actor Actor, payload proto.Message, r *Result) fsmp
 		room := m.rooms[p.Room]
 		if room == nil || room.deleted || p.FirstSeq > uint64(len(room.messages))+1 {
 			return fsmpb.Reason_REASON_INVALID
+		}
+		if room.top().isHeld {
+			return fsmpb.Reason_REASON_LEGAL_HOLD
 		}
 		if room.parent != nil && room.rootSeq >= room.parent.first {
 			return fsmpb.Reason_REASON_INVALID
@@ -521,6 +526,9 @@ func (m *model) changeAccount(actor Actor, payload proto.Message, r *Result) fsm
 		if p.PasswordVersion != a.passwordVersion {
 			return fsmpb.Reason_REASON_PASSWORD_CHANGED
 		}
+		if m.isHeld(actor.Account) {
+			return fsmpb.Reason_REASON_LEGAL_HOLD
+		}
 
 		delete(m.accountIDs, a.name)
 		if a.kind != Guest {
@@ -575,6 +583,9 @@ func TestModel(t *testing.T) {
 			}
 			if m.namesFileOfDeletedRoom(payload) {
 				continue // the same
+			}
+			if m.mayEraseHeldAccount(payload) {
+				continue
 			}
 
 			actor := Actor{account, session}

@@ -85,7 +85,10 @@ func (m *model) applyAdmin(actor Actor, payload proto.Message, r *Result) fsmpb.
 		if room == nil || room.top().deleted || seq < room.first || seq > uint64(len(room.messages)) {
 			return fsmpb.Reason_REASON_NO_SUCH_MESSAGE
 		}
-		room.messages[seq-1].delete()
+		m.deleteMessage(room, &room.messages[seq-1])
+	case *AdminSetRecordKeeping:
+		r.Room = p.Room
+		return m.setRecordKeeping(p)
 	case interface{ GetRoom() uint64 }:
 		r.Room = p.GetRoom()
 		return m.manageRoom(m.rooms[r.Room], payload)
@@ -163,6 +166,8 @@ func (m *model) manageRoom(room *modelRoom, payload proto.Message) fsmpb.Reason 
 		return fsmpb.Reason_REASON_NO_SUCH_ROOM
 	case room.isDirect() && setsRole:
 		return fsmpb.Reason_REASON_DIRECT_ROOM
+	case !setsRole && room.isHeld:
+		return fsmpb.Reason_REASON_LEGAL_HOLD
 	case !setsRole:
 		if room.kind == PublicRoom {
 			m.holdRoomName(room)

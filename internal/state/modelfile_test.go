@@ -32,7 +32,7 @@ func (m *model) placeOf(id string) (p modelPlace, ok bool) {
 			return modelPlace{room: room}, true
 		}
 		for seq := room.first; seq <= uint64(len(room.messages)); seq++ {
-			if slices.Contains(room.messages[seq-1].files, id) {
+			if msg := &room.messages[seq-1]; slices.Contains(msg.files, id) || msg.hasVersionWith(id) {
 				return modelPlace{room, seq}, true
 			}
 		}
@@ -154,7 +154,7 @@ func (m *model) checkFiles(h *harness, v *View) {
 				want = reader == f.account || !m.accounts[f.account].disabled
 			case p.seq == 0:
 				want = p.room.isVisible(reader)
-			case p.room.deleted || p.room.top().deleted:
+			case p.room.deleted || p.room.top().deleted, !slices.Contains(p.room.messages[p.seq-1].files, id):
 			default:
 				member := p.room.members[reader]
 				isHidden := (member != nil && member.hidden[p.seq]) || a.blocks[f.account]
@@ -190,7 +190,7 @@ func (h *harness) checkFileRecords() {
 		case keyMessage:
 			m := decodeAs[fsmpb.Message](r, k, v)
 			room, seq := parseMessageKey(k)
-			refer(filesOf(m.Attachments), "message", room, seq, m.Sender)
+			refer(r.filesWithVersions(room, seq, m), "message", room, seq, m.Sender)
 		case keyProfile:
 			refer(r.filesInRecord(k, v), "account", parseIDKey(k))
 		case keyDetails:

@@ -203,6 +203,9 @@ func (m *model) importMessage(room *modelRoom, p *ImportMessages, in *ImportedMe
 
 	m.setContent(room, &msg, in)
 	msg.sender = author(in.Sender)
+	for _, v := range in.Versions {
+		msg.versions = append(msg.versions, modelVersion{text: v.Text, editor: msg.sender})
+	}
 	msg.mentions = nil // an import keeps the mention of anybody who has an account
 	for _, name := range in.Mentions {
 		if account := m.accountIDs[name]; account != 0 {

@@ -2,6 +2,7 @@ package state
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 
 	"google.golang.org/protobuf/proto"
@@ -28,6 +29,8 @@ type modelMessage struct {
 	importKey         uint64
 	stream            StreamState
 	choices           []string
+	attachments       string
+	versions          []modelVersion
 }
 
 // notifies reports whether a message notifies an account by a mention.
@@ -42,6 +45,7 @@ func (m *model) setContent(room *modelRoom, msg *modelMessage, c content) {
 	msg.everyone = c.GetMentionsEveryone()
 	msg.hasFile = len(c.GetAttachments()) > 0
 	msg.files = filesOf(c.GetAttachments())
+	msg.attachments = fmt.Sprint(c.GetAttachments())
 	if send, ok := c.(*SendMessage); ok {
 		msg.choices = send.Choices
 		if send.Stream {
@@ -115,7 +119,7 @@ func (m *model) changeMessage(room *modelRoom, account, seq uint64, payload prot
 		if role < RoleModerator && !msg.deleted && m.isOlder(msg, m.settings.GetDeleteWindowMs()) {
 			return fsmpb.Reason_REASON_TOO_LATE
 		}
-		msg.delete()
+		m.deleteMessage(room, msg)
 		return 0
 	}
 
@@ -190,7 +194,9 @@ func (m *model) edit(room *modelRoom, seq uint64, p *UpdateMessage) {
 	msg := &room.messages[seq-1]
 	before := msg.mentions
 	everBefore := msg.everMentioned
+	replaced := *msg
 	m.setContent(room, msg, p)
+	m.keepEdited(room, replaced, msg)
 
 	if !slices.Equal(before, msg.mentions) { // there is at most one
 		room.addFollowers(seq-1, msg.mentions...)

@@ -25,7 +25,9 @@ type modelRoom struct {
 	joins       int
 	accounts    map[uint64]*modelAccount // of the model
 
-	avatarFromHost bool
+	avatarFromHost        bool
+	keepsVersions, isHeld bool
+	outlivesUsers         bool // a direct room has kept versions when its last user was deleted
 }
 
 type modelMember struct {
@@ -134,7 +136,7 @@ func (r *modelRoom) becomesOwner(account uint64) bool {
 }
 
 func (r *modelRoom) isAbandoned() bool {
-	return r.memberCount() == 0 && r.kind == PrivateRoom && r.key == ""
+	return r.memberCount() == 0 && r.kind == PrivateRoom && r.key == "" && !r.keepsVersions
 }
 
 // hasAuthor reports whether a room or one of its threads has a message of a user
@@ -165,8 +167,11 @@ func (r *modelRoom) restrict(account uint64, rank Role) {
 // reactions of all who are banned. It deletes direct rooms without accounts.
 func (m *model) endRights() {
 	for pair, id := range m.directRooms {
-		if m.rooms[id].deleted || (m.accounts[pair[0]].deleted && m.accounts[pair[1]].deleted) {
-			m.rooms[id].deleted = true
+		room := m.rooms[id]
+		hasNoUsers := m.accounts[pair[0]].deleted && m.accounts[pair[1]].deleted
+		room.outlivesUsers = hasNoUsers && (room.outlivesUsers || room.keepsVersions)
+		if room.deleted || (hasNoUsers && !room.outlivesUsers) {
+			room.deleted = true
 			delete(m.directRooms, pair)
 		}
 	}
@@ -305,7 +310,7 @@ func (m *model) changeRoom(account uint64, payload proto.Message, r *Result) fsm
 		switch {
 		case room.isDirect():
 			return fsmpb.Reason_REASON_DIRECT_ROOM
-		case role != RoleOwner:
+		case role != RoleOwner, room.keepsVersions:
 			return fsmpb.Reason_REASON_NOT_ALLOWED
 		}
 		if room.kind == PublicRoom {
@@ -322,6 +327,8 @@ func (m *model) changeRoom(account uint64, payload proto.Message, r *Result) fsm
 		case role < RoleModerator || (p.Rules != nil && role < RoleOwner):
 			return fsmpb.Reason_REASON_NOT_ALLOWED
 		case room.key != "" && p.Data != nil: // the generator repeats no data
+			return fsmpb.Reason_REASON_NOT_ALLOWED
+		case room.keepsVersions && p.Rules != nil && !proto.Equal(retentionOf(p.Rules), retentionOf(room.rules)):
 			return fsmpb.Reason_REASON_NOT_ALLOWED
 		case room.avatarFromHost && p.AvatarUri != nil:
 			return fsmpb.Reason_REASON_NOT_ALLOWED

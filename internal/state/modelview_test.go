@@ -33,6 +33,7 @@ func (m *model) checkViews(h *harness) {
 	m.checkSinks(h, v)
 	m.checkFiles(h, v)
 	m.checkStreams(h, v)
+	m.checkVersions(h, v)
 	m.checkReaders(h, v)
 
 	for id, room := range m.rooms {

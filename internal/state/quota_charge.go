@@ -92,11 +92,11 @@ func decodeAs[T any, P interface {
 	return record
 }
 
-// messageCharge returns the bytes that messagePayer pays for a message. They do
-// not include what other accounts attach to the message.
+// messageCharge returns the bytes that messagePayer pays for a message and its
+// versions. They do not include what other accounts attach to the message.
 func messageCharge(m *fsmpb.Message) int64 {
 	if m.DeleteTimeMs != 0 {
-		return deletedBytes
+		return deletedBytes + m.VersionBytes
 	}
 
 	n := messageBytes + len(m.Text) + len(m.Type) + len(m.Data) +
@@ -110,7 +110,7 @@ func messageCharge(m *fsmpb.Message) int64 {
 	if m.ImportKey != 0 {
 		n += importedBytes
 	}
-	return int64(n)
+	return int64(n) + m.VersionBytes
 }
 
 // chargeChanges charges the difference between each record that the command has

@@ -21,6 +21,7 @@ import (
 func (h *harness) checkUsage() {
 	h.t.Helper()
 	h.checkFileRecords()
+	h.checkVersionRecords()
 	h.checkPushTokens()
 
 	r := &reader{store: h.db}

@@ -57,6 +57,7 @@ const (
 	keyFile             = 'D' // object in the bucket, and where it is used
 	keyFileUsage        = 'U' // files of an account, a pool or the cluster, see file_quota.go
 	keyWords            = 'W' // hashes of the words of messages; derived data, see message_words.go
+	keyVersion          = 'V' // content that an edit or a deletion has replaced
 )
 
 // recordKind describes one kind of record.
@@ -173,6 +174,13 @@ var recordKinds = [256]recordKind{
 	keyFile:         {name: "File", key: "file ID", keySize: fileIDSize, value: new(fsmpb.File)},
 	keyFileUsage:    {name: "FileUsage", key: "account, pool or 0", keySize: 8, value: new(fsmpb.FileUsage)},
 	keyWords:        {name: "Words", key: "slice, room, block", keySize: anySize, valueSize: anySize, uncached: true},
+	keyVersion: {
+		name:     "Version",
+		key:      "room, message number, version number",
+		keySize:  24,
+		value:    new(fsmpb.Version),
+		uncached: true,
+	},
 }
 
 // isCached reports whether the cache holds the record under a key.

@@ -122,6 +122,10 @@ func messageKey(room, seq uint64) []byte          { return key(keyMessage, room,
 func messagePrefix(room uint64) []byte            { return key(keyMessage, room) }
 func parseMessageKey(k []byte) (room, seq uint64) { return keyNumber(k, 0), lastNumber(k) }
 
+func versionKey(room, seq uint64, number uint32) []byte {
+	return key(keyVersion, room, seq, uint64(number))
+}
+
 func reactionsKey(room, seq, account uint64) []byte { return key(keyReactions, room, seq, account) }
 func reactionsPrefix(room, seq uint64) []byte       { return key(keyReactions, room, seq) }
 func parseReactionsKey(k []byte) (account uint64)   { return lastNumber(k) }
@@ -236,6 +240,7 @@ const (
 	listInvitations    = 25 // open invitations, by their time
 	listRequested      = 26 // rooms and threads with a message on behalf of an account, and the rooms of these threads
 	listAppeared       = 27 // members who have appeared in a room; see room_audience.go
+	listLegalHolds     = 28 // rooms on a legal hold
 )
 
 func allListsPrefix(owner uint64) []byte         { return key(keyList, owner) }
@@ -344,6 +349,9 @@ func erasedAccountPrefix() []byte            { return key(keyList, 0, listErased
 
 func retentionKey(room uint64) []byte { return key(keyList, 0, listRetention, room) }
 func retentionPrefix() []byte         { return key(keyList, 0, listRetention) }
+
+func legalHoldKey(room uint64) []byte { return key(keyList, 0, listLegalHolds, room) }
+func legalHoldPrefix() []byte         { return key(keyList, 0, listLegalHolds) }
 
 func guestKey(loginMS int64, account uint64) []byte {
 	return key(keyList, 0, listGuests, uint64(loginMS), account)

@@ -138,6 +138,9 @@ func (t *tx) updateRoom(c *UpdateRoom) *Result {
 	if r := checkRoomUpdate(c, rec, details, roleOf(rec, t.account, m)); r != nil {
 		return r
 	}
+	if r := t.checkRetentionChange(rec, c.Rules); r != nil {
+		return r
+	}
 
 	if c.Name != nil && *c.Name != rec.Name {
 		if rec.Kind == PublicRoom {
@@ -355,6 +358,8 @@ type Room struct {
 
 	AvatarFromHost bool // the application has supplied AvatarURI
 	HidesAudience  bool // from viewers with [SeesNoAudience]
+	KeepsVersions  bool
+	LegalHold      bool // only set for operators and the application
 
 	// The fields below depend on the account.
 
@@ -400,6 +405,7 @@ func newRoom(id uint64, rec *fsmpb.Room, d *fsmpb.RoomDetails) Room {
 
 		AvatarFromHost: d.AvatarFromHost,
 		HidesAudience:  hasAudience(rec),
+		KeepsVersions:  rec.KeepsVersions,
 	}
 }
 

@@ -8,9 +8,9 @@ import (
 )
 
 // isAbandoned reports whether a private room of users has no member who could
-// invite others.
+// invite others. A room that keeps a record is never abandoned.
 func isAbandoned(rec *fsmpb.Room) bool {
-	return rec.Members == 0 && rec.Kind == PrivateRoom && !rec.Keyed && rec.DeleteTimeMs == 0
+	return rec.Members == 0 && rec.Kind == PrivateRoom && !rec.Keyed && !rec.KeepsVersions && rec.DeleteTimeMs == 0
 }
 
 // deleteAbandoned deletes a room that has no members to tell. The caller writes

@@ -9,9 +9,9 @@ import (
 const maxRetentionChanges = 1 << 15
 
 // retentionLog has the rooms whose messages may expire earlier than before: a
-// room has got a new retention, or an import has added old messages. The leader
-// examines a room with a long retention rarely, and would otherwise have to read
-// all rooms to notice that.
+// room has got a new retention, its legal hold has ended, or an import has added
+// old messages. The leader examines a room with a long retention rarely, and would
+// otherwise have to read all rooms to notice that.
 //
 // The log is in the memory of each node, and no command reads it. Commands
 // append to it before their batch is committed, so it has at least the changes
@@ -74,9 +74,9 @@ func (v *View) RoomsWithRetention(after uint64) (rooms []uint64, err error) {
 // rules have a retention time. It returns 0 for any other room, and if the
 // messages never expire. settings are those of the cluster.
 func (v *View) OwnRetentionMS(room uint64, settings *Settings) (int64, error) {
-	rules := v.room(room).GetRules()
-	if rules == nil || rules.RetentionMs == nil {
+	rec := v.room(room)
+	if rules := rec.GetRules(); rules == nil || rules.RetentionMs == nil {
 		return 0, v.err
 	}
-	return retentionMS(rules, settings), v.err
+	return expiryMS(rec, settings), v.err
 }

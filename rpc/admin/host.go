@@ -84,6 +84,10 @@ type Room struct {
 	// RoleNobody, so that only the application adds members.
 	Rules *client.Rules
 
+	// KeepVersions makes the room keep what edits and deletions replace, for
+	// [Client.Versions]. Only SetRecordKeeping turns that off again.
+	KeepVersions bool
+
 	// Members has up to 100 users, who become members without an invitation.
 	// Banned and deleted users are skipped.
 	Members []string
@@ -145,6 +149,7 @@ func (c *Client) EnsureRoom(ctx context.Context, r Room) (client.Room, error) {
 		Members:      r.Members,
 		RemoveOthers: r.RemoveOthers,
 		Unread:       r.Unread,
+		KeepVersions: r.KeepVersions,
 		Archived:     r.Archived,
 	})
 	return client.RoomFromProto(resp.GetRoom()), describe("ensure room", err)

@@ -2530,7 +2530,7 @@ const file_raftchat_admin_v1_admin_proto_rawDesc = "" +
 	"\rbackup_window\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\fbackupWindow\"\x12\n" +
 	"\x10ListSinksRequest\"B\n" +
 	"\x11ListSinksResponse\x12-\n" +
-	"\x05sinks\x18\x01 \x03(\v2\x17.raftchat.admin.v1.SinkR\x05sinks2\xed\r\n" +
+	"\x05sinks\x18\x01 \x03(\v2\x17.raftchat.admin.v1.SinkR\x05sinks2\xe1\x0e\n" +
 	"\fAdminService\x12f\n" +
 	"\fListAccounts\x12&.raftchat.admin.v1.ListAccountsRequest\x1a'.raftchat.admin.v1.ListAccountsResponse\"\x05\x88\xe1\xfd\x06\x01\x12{\n" +
 	"\x13ListLargestAccounts\x12-.raftchat.admin.v1.ListLargestAccountsRequest\x1a..raftchat.admin.v1.ListLargestAccountsResponse\"\x05\x88\xe1\xfd\x06\x01\x12i\n" +
@@ -2541,7 +2541,8 @@ const file_raftchat_admin_v1_admin_proto_rawDesc = "" +
 	"\vReleaseName\x12%.raftchat.admin.v1.ReleaseNameRequest\x1a&.raftchat.admin.v1.ReleaseNameResponse\"\x05\x88\xe1\xfd\x06\x03\x12]\n" +
 	"\tListRooms\x12#.raftchat.admin.v1.ListRoomsRequest\x1a$.raftchat.admin.v1.ListRoomsResponse\"\x05\x88\xe1\xfd\x06\x01\x12c\n" +
 	"\vListMembers\x12%.raftchat.admin.v1.ListMembersRequest\x1a&.raftchat.admin.v1.ListMembersResponse\"\x05\x88\xe1\xfd\x06\x01\x12W\n" +
-	"\aSetRole\x12!.raftchat.admin.v1.SetRoleRequest\x1a\".raftchat.admin.v1.SetRoleResponse\"\x05\x88\xe1\xfd\x06\x03\x12`\n" +
+	"\aSetRole\x12!.raftchat.admin.v1.SetRoleRequest\x1a\".raftchat.admin.v1.SetRoleResponse\"\x05\x88\xe1\xfd\x06\x03\x12r\n" +
+	"\x10SetRecordKeeping\x12*.raftchat.admin.v1.SetRecordKeepingRequest\x1a+.raftchat.admin.v1.SetRecordKeepingResponse\"\x05\x88\xe1\xfd\x06\x03\x12`\n" +
 	"\n" +
 	"DeleteRoom\x12$.raftchat.admin.v1.DeleteRoomRequest\x1a%.raftchat.admin.v1.DeleteRoomResponse\"\x05\x88\xe1\xfd\x06\x03\x12l\n" +
 	"\x0eDeleteMessages\x12(.raftchat.admin.v1.DeleteMessagesRequest\x1a).raftchat.admin.v1.DeleteMessagesResponse\"\x05\x88\xe1\xfd\x06\x03\x12c\n" +
@@ -2653,32 +2654,34 @@ var file_raftchat_admin_v1_admin_proto_depIdxs = []int32{
 	17, // 35: raftchat.admin.v1.AdminService.ListRooms:input_type -> raftchat.admin.v1.ListRoomsRequest
 	19, // 36: raftchat.admin.v1.AdminService.ListMembers:input_type -> raftchat.admin.v1.ListMembersRequest
 	21, // 37: raftchat.admin.v1.AdminService.SetRole:input_type -> raftchat.admin.v1.SetRoleRequest
-	25, // 38: raftchat.admin.v1.AdminService.DeleteRoom:input_type -> raftchat.admin.v1.DeleteRoomRequest
-	27, // 39: raftchat.admin.v1.AdminService.DeleteMessages:input_type -> raftchat.admin.v1.DeleteMessagesRequest
-	29, // 40: raftchat.admin.v1.AdminService.ListReports:input_type -> raftchat.admin.v1.ListReportsRequest
-	31, // 41: raftchat.admin.v1.AdminService.ResolveReport:input_type -> raftchat.admin.v1.ResolveReportRequest
-	33, // 42: raftchat.admin.v1.AdminService.GetSettings:input_type -> raftchat.admin.v1.GetSettingsRequest
-	35, // 43: raftchat.admin.v1.AdminService.UpdateSettings:input_type -> raftchat.admin.v1.UpdateSettingsRequest
-	37, // 44: raftchat.admin.v1.AdminService.ListSinks:input_type -> raftchat.admin.v1.ListSinksRequest
-	4,  // 45: raftchat.admin.v1.AdminService.ListAccounts:output_type -> raftchat.admin.v1.ListAccountsResponse
-	6,  // 46: raftchat.admin.v1.AdminService.ListLargestAccounts:output_type -> raftchat.admin.v1.ListLargestAccountsResponse
-	8,  // 47: raftchat.admin.v1.AdminService.CreateAccount:output_type -> raftchat.admin.v1.CreateAccountResponse
-	10, // 48: raftchat.admin.v1.AdminService.UpdateAccount:output_type -> raftchat.admin.v1.UpdateAccountResponse
-	12, // 49: raftchat.admin.v1.AdminService.CreateToken:output_type -> raftchat.admin.v1.CreateTokenResponse
-	14, // 50: raftchat.admin.v1.AdminService.DeleteAccount:output_type -> raftchat.admin.v1.DeleteAccountResponse
-	16, // 51: raftchat.admin.v1.AdminService.ReleaseName:output_type -> raftchat.admin.v1.ReleaseNameResponse
-	18, // 52: raftchat.admin.v1.AdminService.ListRooms:output_type -> raftchat.admin.v1.ListRoomsResponse
-	20, // 53: raftchat.admin.v1.AdminService.ListMembers:output_type -> raftchat.admin.v1.ListMembersResponse
-	22, // 54: raftchat.admin.v1.AdminService.SetRole:output_type -> raftchat.admin.v1.SetRoleResponse
-	26, // 55: raftchat.admin.v1.AdminService.DeleteRoom:output_type -> raftchat.admin.v1.DeleteRoomResponse
-	28, // 56: raftchat.admin.v1.AdminService.DeleteMessages:output_type -> raftchat.admin.v1.DeleteMessagesResponse
-	30, // 57: raftchat.admin.v1.AdminService.ListReports:output_type -> raftchat.admin.v1.ListReportsResponse
-	32, // 58: raftchat.admin.v1.AdminService.ResolveReport:output_type -> raftchat.admin.v1.ResolveReportResponse
-	34, // 59: raftchat.admin.v1.AdminService.GetSettings:output_type -> raftchat.admin.v1.GetSettingsResponse
-	36, // 60: raftchat.admin.v1.AdminService.UpdateSettings:output_type -> raftchat.admin.v1.UpdateSettingsResponse
-	38, // 61: raftchat.admin.v1.AdminService.ListSinks:output_type -> raftchat.admin.v1.ListSinksResponse
-	45, // [45:62] is the sub-list for method output_type
-	28, // [28:45] is the sub-list for method input_type
+	23, // 38: raftchat.admin.v1.AdminService.SetRecordKeeping:input_type -> raftchat.admin.v1.SetRecordKeepingRequest
+	25, // 39: raftchat.admin.v1.AdminService.DeleteRoom:input_type -> raftchat.admin.v1.DeleteRoomRequest
+	27, // 40: raftchat.admin.v1.AdminService.DeleteMessages:input_type -> raftchat.admin.v1.DeleteMessagesRequest
+	29, // 41: raftchat.admin.v1.AdminService.ListReports:input_type -> raftchat.admin.v1.ListReportsRequest
+	31, // 42: raftchat.admin.v1.AdminService.ResolveReport:input_type -> raftchat.admin.v1.ResolveReportRequest
+	33, // 43: raftchat.admin.v1.AdminService.GetSettings:input_type -> raftchat.admin.v1.GetSettingsRequest
+	35, // 44: raftchat.admin.v1.AdminService.UpdateSettings:input_type -> raftchat.admin.v1.UpdateSettingsRequest
+	37, // 45: raftchat.admin.v1.AdminService.ListSinks:input_type -> raftchat.admin.v1.ListSinksRequest
+	4,  // 46: raftchat.admin.v1.AdminService.ListAccounts:output_type -> raftchat.admin.v1.ListAccountsResponse
+	6,  // 47: raftchat.admin.v1.AdminService.ListLargestAccounts:output_type -> raftchat.admin.v1.ListLargestAccountsResponse
+	8,  // 48: raftchat.admin.v1.AdminService.CreateAccount:output_type -> raftchat.admin.v1.CreateAccountResponse
+	10, // 49: raftchat.admin.v1.AdminService.UpdateAccount:output_type -> raftchat.admin.v1.UpdateAccountResponse
+	12, // 50: raftchat.admin.v1.AdminService.CreateToken:output_type -> raftchat.admin.v1.CreateTokenResponse
+	14, // 51: raftchat.admin.v1.AdminService.DeleteAccount:output_type -> raftchat.admin.v1.DeleteAccountResponse
+	16, // 52: raftchat.admin.v1.AdminService.ReleaseName:output_type -> raftchat.admin.v1.ReleaseNameResponse
+	18, // 53: raftchat.admin.v1.AdminService.ListRooms:output_type -> raftchat.admin.v1.ListRoomsResponse
+	20, // 54: raftchat.admin.v1.AdminService.ListMembers:output_type -> raftchat.admin.v1.ListMembersResponse
+	22, // 55: raftchat.admin.v1.AdminService.SetRole:output_type -> raftchat.admin.v1.SetRoleResponse
+	24, // 56: raftchat.admin.v1.AdminService.SetRecordKeeping:output_type -> raftchat.admin.v1.SetRecordKeepingResponse
+	26, // 57: raftchat.admin.v1.AdminService.DeleteRoom:output_type -> raftchat.admin.v1.DeleteRoomResponse
+	28, // 58: raftchat.admin.v1.AdminService.DeleteMessages:output_type -> raftchat.admin.v1.DeleteMessagesResponse
+	30, // 59: raftchat.admin.v1.AdminService.ListReports:output_type -> raftchat.admin.v1.ListReportsResponse
+	32, // 60: raftchat.admin.v1.AdminService.ResolveReport:output_type -> raftchat.admin.v1.ResolveReportResponse
+	34, // 61: raftchat.admin.v1.AdminService.GetSettings:output_type -> raftchat.admin.v1.GetSettingsResponse
+	36, // 62: raftchat.admin.v1.AdminService.UpdateSettings:output_type -> raftchat.admin.v1.UpdateSettingsResponse
+	38, // 63: raftchat.admin.v1.AdminService.ListSinks:output_type -> raftchat.admin.v1.ListSinksResponse
+	46, // [46:64] is the sub-list for method output_type
+	28, // [28:46] is the sub-list for method input_type
 	28, // [28:28] is the sub-list for extension type_name
 	28, // [28:28] is the sub-list for extension extendee
 	0,  // [0:28] is the sub-list for field type_name

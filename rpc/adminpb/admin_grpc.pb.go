@@ -29,6 +29,7 @@ const (
 	AdminService_ListRooms_FullMethodName           = "/raftchat.admin.v1.AdminService/ListRooms"
 	AdminService_ListMembers_FullMethodName         = "/raftchat.admin.v1.AdminService/ListMembers"
 	AdminService_SetRole_FullMethodName             = "/raftchat.admin.v1.AdminService/SetRole"
+	AdminService_SetRecordKeeping_FullMethodName    = "/raftchat.admin.v1.AdminService/SetRecordKeeping"
 	AdminService_DeleteRoom_FullMethodName          = "/raftchat.admin.v1.AdminService/DeleteRoom"
 	AdminService_DeleteMessages_FullMethodName      = "/raftchat.admin.v1.AdminService/DeleteMessages"
 	AdminService_ListReports_FullMethodName         = "/raftchat.admin.v1.AdminService/ListReports"
@@ -148,7 +149,7 @@ type AdminServiceClient interface {
 	// Reasons: NO_SUCH_USER (NOT_FOUND) if there is nothing to delete or erase. If
 	// the application has its own users, the ID then stays deleted all the same.
 	// LEGAL_HOLD (FAILED_PRECONDITION) names a room on hold in which the user has
-	// taken part. Disable the account until the hold ends.
+	// written. Disable the account until the hold ends.
 	//
 	// Retry: safe.
 	DeleteAccount(ctx context.Context, in *DeleteAccountRequest, opts ...grpc.CallOption) (*DeleteAccountResponse, error)
@@ -202,6 +203,30 @@ type AdminServiceClient interface {
 	//
 	// Retry: safe.
 	SetRole(ctx context.Context, in *SetRoleRequest, opts ...grpc.CallOption) (*SetRoleResponse, error)
+	// SetRecordKeeping decides whether any room, also a direct room, keeps the
+	// earlier versions of its messages, and whether it is on a legal hold. Both
+	// also apply to its threads. The call needs feature level 3.
+	//
+	// With keep_versions, each edit and each deletion keeps what it replaces,
+	// including files, for HostService.ReadVersions and for exports. The room
+	// stays when its last member leaves. Retention, erasure and DeleteRoom remove
+	// the versions with their messages.
+	//
+	// During a legal hold, no message of the room expires. DeleteRoom fails, and so
+	// does the deletion or erasure of an account that has written in the room.
+	// An erasure that has already begun continues.
+	//
+	// Reasons:
+	//
+	//   - NO_SUCH_ROOM (NOT_FOUND), also for a thread.
+	//   - LEGAL_HOLD (FAILED_PRECONDITION) if a room on hold would keep no
+	//     versions.
+	//   - LIMIT (RESOURCE_EXHAUSTED) if 10,000 rooms are on hold.
+	//   - OPERATION_TOO_OLD (FAILED_PRECONDITION) if the call was delayed, and
+	//     would undo a newer one.
+	//
+	// Retry: safe.
+	SetRecordKeeping(ctx context.Context, in *SetRecordKeepingRequest, opts ...grpc.CallOption) (*SetRecordKeepingResponse, error)
 	// DeleteRoom deletes any room with its messages, threads and files. An open
 	// report keeps its copies until it is resolved. The users of a deleted direct
 	// room can begin a new one.
@@ -353,6 +378,16 @@ func (c *adminServiceClient) SetRole(ctx context.Context, in *SetRoleRequest, op
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(SetRoleResponse)
 	err := c.cc.Invoke(ctx, AdminService_SetRole_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *adminServiceClient) SetRecordKeeping(ctx context.Context, in *SetRecordKeepingRequest, opts ...grpc.CallOption) (*SetRecordKeepingResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(SetRecordKeepingResponse)
+	err := c.cc.Invoke(ctx, AdminService_SetRecordKeeping_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -539,7 +574,7 @@ type AdminServiceServer interface {
 	// Reasons: NO_SUCH_USER (NOT_FOUND) if there is nothing to delete or erase. If
 	// the application has its own users, the ID then stays deleted all the same.
 	// LEGAL_HOLD (FAILED_PRECONDITION) names a room on hold in which the user has
-	// taken part. Disable the account until the hold ends.
+	// written. Disable the account until the hold ends.
 	//
 	// Retry: safe.
 	DeleteAccount(context.Context, *DeleteAccountRequest) (*DeleteAccountResponse, error)
@@ -593,6 +628,30 @@ type AdminServiceServer interface {
 	//
 	// Retry: safe.
 	SetRole(context.Context, *SetRoleRequest) (*SetRoleResponse, error)
+	// SetRecordKeeping decides whether any room, also a direct room, keeps the
+	// earlier versions of its messages, and whether it is on a legal hold. Both
+	// also apply to its threads. The call needs feature level 3.
+	//
+	// With keep_versions, each edit and each deletion keeps what it replaces,
+	// including files, for HostService.ReadVersions and for exports. The room
+	// stays when its last member leaves. Retention, erasure and DeleteRoom remove
+	// the versions with their messages.
+	//
+	// During a legal hold, no message of the room expires. DeleteRoom fails, and so
+	// does the deletion or erasure of an account that has written in the room.
+	// An erasure that has already begun continues.
+	//
+	// Reasons:
+	//
+	//   - NO_SUCH_ROOM (NOT_FOUND), also for a thread.
+	//   - LEGAL_HOLD (FAILED_PRECONDITION) if a room on hold would keep no
+	//     versions.
+	//   - LIMIT (RESOURCE_EXHAUSTED) if 10,000 rooms are on hold.
+	//   - OPERATION_TOO_OLD (FAILED_PRECONDITION) if the call was delayed, and
+	//     would undo a newer one.
+	//
+	// Retry: safe.
+	SetRecordKeeping(context.Context, *SetRecordKeepingRequest) (*SetRecordKeepingResponse, error)
 	// DeleteRoom deletes any room with its messages, threads and files. An open
 	// report keeps its copies until it is resolved. The users of a deleted direct
 	// room can begin a new one.
@@ -679,6 +738,9 @@ func (UnimplementedAdminServiceServer) ListMembers(context.Context, *ListMembers
 }
 func (UnimplementedAdminServiceServer) SetRole(context.Context, *SetRoleRequest) (*SetRoleResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method SetRole not implemented")
+}
+func (UnimplementedAdminServiceServer) SetRecordKeeping(context.Context, *SetRecordKeepingRequest) (*SetRecordKeepingResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method SetRecordKeeping not implemented")
 }
 func (UnimplementedAdminServiceServer) DeleteRoom(context.Context, *DeleteRoomRequest) (*DeleteRoomResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method DeleteRoom not implemented")
@@ -902,6 +964,24 @@ func _AdminService_SetRole_Handler(srv interface{}, ctx context.Context, dec fun
 	return interceptor(ctx, in, info, handler)
 }
 
+func _AdminService_SetRecordKeeping_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(SetRecordKeepingRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AdminServiceServer).SetRecordKeeping(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: AdminService_SetRecordKeeping_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AdminServiceServer).SetRecordKeeping(ctx, req.(*SetRecordKeepingRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _AdminService_DeleteRoom_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(DeleteRoomRequest)
 	if err := dec(in); err != nil {
@@ -1074,6 +1154,10 @@ var AdminService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "SetRole",
 			Handler:    _AdminService_SetRole_Handler,
+		},
+		{
+			MethodName: "SetRecordKeeping",
+			Handler:    _AdminService_SetRecordKeeping_Handler,
 		},
 		{
 			MethodName: "DeleteRoom",

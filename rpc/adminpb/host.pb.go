@@ -3183,7 +3183,7 @@ const file_raftchat_admin_v1_host_proto_rawDesc = "" +
 	"\x1cIMPORT_NOTE_KIND_UNSPECIFIED\x10\x00\x12\x1c\n" +
 	"\x18IMPORT_NOTE_KIND_CLEANED\x10\x01\x12\x1a\n" +
 	"\x16IMPORT_NOTE_KIND_EMPTY\x10\x02\x12\x1d\n" +
-	"\x19IMPORT_NOTE_KIND_REJECTED\x10\x032\x8a\n" +
+	"\x19IMPORT_NOTE_KIND_REJECTED\x10\x032\xf2\n" +
 	"\n" +
 	"\vHostService\x12`\n" +
 	"\n" +
@@ -3197,7 +3197,8 @@ const file_raftchat_admin_v1_host_proto_rawDesc = "" +
 	"AppendPost\x12$.raftchat.admin.v1.AppendPostRequest\x1a%.raftchat.admin.v1.AppendPostResponse\"\x05\x88\xe1\xfd\x06\x03\x12`\n" +
 	"\n" +
 	"UpdatePost\x12$.raftchat.admin.v1.UpdatePostRequest\x1a%.raftchat.admin.v1.UpdatePostResponse\"\x05\x88\xe1\xfd\x06\x03\x12f\n" +
-	"\fReadMessages\x12&.raftchat.admin.v1.ReadMessagesRequest\x1a'.raftchat.admin.v1.ReadMessagesResponse\"\x05\x88\xe1\xfd\x06\x01\x12Z\n" +
+	"\fReadMessages\x12&.raftchat.admin.v1.ReadMessagesRequest\x1a'.raftchat.admin.v1.ReadMessagesResponse\"\x05\x88\xe1\xfd\x06\x01\x12f\n" +
+	"\fReadVersions\x12&.raftchat.admin.v1.ReadVersionsRequest\x1a'.raftchat.admin.v1.ReadVersionsResponse\"\x05\x88\xe1\xfd\x06\x01\x12Z\n" +
 	"\bReadFile\x12\".raftchat.admin.v1.ReadFileRequest\x1a#.raftchat.admin.v1.ReadFileResponse\"\x05\x88\xe1\xfd\x06\x01\x12l\n" +
 	"\x0eImportMessages\x12(.raftchat.admin.v1.ImportMessagesRequest\x1a).raftchat.admin.v1.ImportMessagesResponse\"\x05\x88\xe1\xfd\x06\x04\x12`\n" +
 	"\n" +
@@ -3327,26 +3328,28 @@ var file_raftchat_admin_v1_host_proto_depIdxs = []int32{
 	11, // 49: raftchat.admin.v1.HostService.AppendPost:input_type -> raftchat.admin.v1.AppendPostRequest
 	13, // 50: raftchat.admin.v1.HostService.UpdatePost:input_type -> raftchat.admin.v1.UpdatePostRequest
 	15, // 51: raftchat.admin.v1.HostService.ReadMessages:input_type -> raftchat.admin.v1.ReadMessagesRequest
-	20, // 52: raftchat.admin.v1.HostService.ReadFile:input_type -> raftchat.admin.v1.ReadFileRequest
-	22, // 53: raftchat.admin.v1.HostService.ImportMessages:input_type -> raftchat.admin.v1.ImportMessagesRequest
-	30, // 54: raftchat.admin.v1.HostService.ImportFile:input_type -> raftchat.admin.v1.ImportFileRequest
-	32, // 55: raftchat.admin.v1.HostService.ExportRooms:input_type -> raftchat.admin.v1.ExportRoomsRequest
-	35, // 56: raftchat.admin.v1.HostService.ExportUsers:input_type -> raftchat.admin.v1.ExportUsersRequest
-	2,  // 57: raftchat.admin.v1.HostService.EnsureUser:output_type -> raftchat.admin.v1.EnsureUserResponse
-	4,  // 58: raftchat.admin.v1.HostService.EnsureRoom:output_type -> raftchat.admin.v1.EnsureRoomResponse
-	6,  // 59: raftchat.admin.v1.HostService.FindRoom:output_type -> raftchat.admin.v1.FindRoomResponse
-	8,  // 60: raftchat.admin.v1.HostService.RemoveMembers:output_type -> raftchat.admin.v1.RemoveMembersResponse
-	10, // 61: raftchat.admin.v1.HostService.Post:output_type -> raftchat.admin.v1.PostResponse
-	12, // 62: raftchat.admin.v1.HostService.AppendPost:output_type -> raftchat.admin.v1.AppendPostResponse
-	14, // 63: raftchat.admin.v1.HostService.UpdatePost:output_type -> raftchat.admin.v1.UpdatePostResponse
-	16, // 64: raftchat.admin.v1.HostService.ReadMessages:output_type -> raftchat.admin.v1.ReadMessagesResponse
-	21, // 65: raftchat.admin.v1.HostService.ReadFile:output_type -> raftchat.admin.v1.ReadFileResponse
-	28, // 66: raftchat.admin.v1.HostService.ImportMessages:output_type -> raftchat.admin.v1.ImportMessagesResponse
-	31, // 67: raftchat.admin.v1.HostService.ImportFile:output_type -> raftchat.admin.v1.ImportFileResponse
-	33, // 68: raftchat.admin.v1.HostService.ExportRooms:output_type -> raftchat.admin.v1.ExportRoomsResponse
-	36, // 69: raftchat.admin.v1.HostService.ExportUsers:output_type -> raftchat.admin.v1.ExportUsersResponse
-	57, // [57:70] is the sub-list for method output_type
-	44, // [44:57] is the sub-list for method input_type
+	17, // 52: raftchat.admin.v1.HostService.ReadVersions:input_type -> raftchat.admin.v1.ReadVersionsRequest
+	20, // 53: raftchat.admin.v1.HostService.ReadFile:input_type -> raftchat.admin.v1.ReadFileRequest
+	22, // 54: raftchat.admin.v1.HostService.ImportMessages:input_type -> raftchat.admin.v1.ImportMessagesRequest
+	30, // 55: raftchat.admin.v1.HostService.ImportFile:input_type -> raftchat.admin.v1.ImportFileRequest
+	32, // 56: raftchat.admin.v1.HostService.ExportRooms:input_type -> raftchat.admin.v1.ExportRoomsRequest
+	35, // 57: raftchat.admin.v1.HostService.ExportUsers:input_type -> raftchat.admin.v1.ExportUsersRequest
+	2,  // 58: raftchat.admin.v1.HostService.EnsureUser:output_type -> raftchat.admin.v1.EnsureUserResponse
+	4,  // 59: raftchat.admin.v1.HostService.EnsureRoom:output_type -> raftchat.admin.v1.EnsureRoomResponse
+	6,  // 60: raftchat.admin.v1.HostService.FindRoom:output_type -> raftchat.admin.v1.FindRoomResponse
+	8,  // 61: raftchat.admin.v1.HostService.RemoveMembers:output_type -> raftchat.admin.v1.RemoveMembersResponse
+	10, // 62: raftchat.admin.v1.HostService.Post:output_type -> raftchat.admin.v1.PostResponse
+	12, // 63: raftchat.admin.v1.HostService.AppendPost:output_type -> raftchat.admin.v1.AppendPostResponse
+	14, // 64: raftchat.admin.v1.HostService.UpdatePost:output_type -> raftchat.admin.v1.UpdatePostResponse
+	16, // 65: raftchat.admin.v1.HostService.ReadMessages:output_type -> raftchat.admin.v1.ReadMessagesResponse
+	18, // 66: raftchat.admin.v1.HostService.ReadVersions:output_type -> raftchat.admin.v1.ReadVersionsResponse
+	21, // 67: raftchat.admin.v1.HostService.ReadFile:output_type -> raftchat.admin.v1.ReadFileResponse
+	28, // 68: raftchat.admin.v1.HostService.ImportMessages:output_type -> raftchat.admin.v1.ImportMessagesResponse
+	31, // 69: raftchat.admin.v1.HostService.ImportFile:output_type -> raftchat.admin.v1.ImportFileResponse
+	33, // 70: raftchat.admin.v1.HostService.ExportRooms:output_type -> raftchat.admin.v1.ExportRoomsResponse
+	36, // 71: raftchat.admin.v1.HostService.ExportUsers:output_type -> raftchat.admin.v1.ExportUsersResponse
+	58, // [58:72] is the sub-list for method output_type
+	44, // [44:58] is the sub-list for method input_type
 	44, // [44:44] is the sub-list for extension type_name
 	44, // [44:44] is the sub-list for extension extendee
 	0,  // [0:44] is the sub-list for field type_name

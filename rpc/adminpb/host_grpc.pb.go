@@ -27,6 +27,7 @@ const (
 	HostService_AppendPost_FullMethodName     = "/raftchat.admin.v1.HostService/AppendPost"
 	HostService_UpdatePost_FullMethodName     = "/raftchat.admin.v1.HostService/UpdatePost"
 	HostService_ReadMessages_FullMethodName   = "/raftchat.admin.v1.HostService/ReadMessages"
+	HostService_ReadVersions_FullMethodName   = "/raftchat.admin.v1.HostService/ReadVersions"
 	HostService_ReadFile_FullMethodName       = "/raftchat.admin.v1.HostService/ReadFile"
 	HostService_ImportMessages_FullMethodName = "/raftchat.admin.v1.HostService/ImportMessages"
 	HostService_ImportFile_FullMethodName     = "/raftchat.admin.v1.HostService/ImportFile"
@@ -137,6 +138,12 @@ type HostServiceClient interface {
 	//
 	// Reasons: NO_SUCH_ROOM (NOT_FOUND).
 	ReadMessages(ctx context.Context, in *ReadMessagesRequest, opts ...grpc.CallOption) (*ReadMessagesResponse, error)
+	// ReadVersions returns what edits and a deletion have replaced in a message,
+	// while its room kept versions; see AdminService.SetRecordKeeping.
+	//
+	// Reasons: NO_SUCH_ROOM, NO_SUCH_MESSAGE also for an expired message
+	// (NOT_FOUND).
+	ReadVersions(ctx context.Context, in *ReadVersionsRequest, opts ...grpc.CallOption) (*ReadVersionsResponse, error)
 	// ReadFile returns a part of any stored file that a message, a version, an
 	// avatar or a report has. Compare the whole content with Attachment.sha256.
 	//
@@ -303,6 +310,16 @@ func (c *hostServiceClient) ReadMessages(ctx context.Context, in *ReadMessagesRe
 	return out, nil
 }
 
+func (c *hostServiceClient) ReadVersions(ctx context.Context, in *ReadVersionsRequest, opts ...grpc.CallOption) (*ReadVersionsResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ReadVersionsResponse)
+	err := c.cc.Invoke(ctx, HostService_ReadVersions_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *hostServiceClient) ReadFile(ctx context.Context, in *ReadFileRequest, opts ...grpc.CallOption) (*ReadFileResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(ReadFileResponse)
@@ -456,6 +473,12 @@ type HostServiceServer interface {
 	//
 	// Reasons: NO_SUCH_ROOM (NOT_FOUND).
 	ReadMessages(context.Context, *ReadMessagesRequest) (*ReadMessagesResponse, error)
+	// ReadVersions returns what edits and a deletion have replaced in a message,
+	// while its room kept versions; see AdminService.SetRecordKeeping.
+	//
+	// Reasons: NO_SUCH_ROOM, NO_SUCH_MESSAGE also for an expired message
+	// (NOT_FOUND).
+	ReadVersions(context.Context, *ReadVersionsRequest) (*ReadVersionsResponse, error)
 	// ReadFile returns a part of any stored file that a message, a version, an
 	// avatar or a report has. Compare the whole content with Attachment.sha256.
 	//
@@ -565,6 +588,9 @@ func (UnimplementedHostServiceServer) UpdatePost(context.Context, *UpdatePostReq
 }
 func (UnimplementedHostServiceServer) ReadMessages(context.Context, *ReadMessagesRequest) (*ReadMessagesResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ReadMessages not implemented")
+}
+func (UnimplementedHostServiceServer) ReadVersions(context.Context, *ReadVersionsRequest) (*ReadVersionsResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ReadVersions not implemented")
 }
 func (UnimplementedHostServiceServer) ReadFile(context.Context, *ReadFileRequest) (*ReadFileResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ReadFile not implemented")
@@ -746,6 +772,24 @@ func _HostService_ReadMessages_Handler(srv interface{}, ctx context.Context, dec
 	return interceptor(ctx, in, info, handler)
 }
 
+func _HostService_ReadVersions_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ReadVersionsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(HostServiceServer).ReadVersions(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: HostService_ReadVersions_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(HostServiceServer).ReadVersions(ctx, req.(*ReadVersionsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _HostService_ReadFile_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(ReadFileRequest)
 	if err := dec(in); err != nil {
@@ -874,6 +918,10 @@ var HostService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "ReadMessages",
 			Handler:    _HostService_ReadMessages_Handler,
+		},
+		{
+			MethodName: "ReadVersions",
+			Handler:    _HostService_ReadVersions_Handler,
 		},
 		{
 			MethodName: "ReadFile",

@@ -2221,7 +2221,7 @@ paths:
         Reasons: NO_SUCH_USER (NOT_FOUND) if there is nothing to delete or erase. If
         the application has its own users, the ID then stays deleted all the same.
         LEGAL_HOLD (FAILED_PRECONDITION) names a room on hold in which the user has
-        taken part. Disable the account until the hold ends.
+        written. Disable the account until the hold ends.
 
         Retry: safe.
       operationId: AdminService_DeleteAccount
@@ -2367,6 +2367,51 @@ paths:
           required: true
           schema:
             $ref: '#/definitions/admin.v1.SetRoleRequest'
+      tags:
+        - AdminService
+  /raftchat.admin.v1.AdminService/SetRecordKeeping:
+    post:
+      summary: |-
+        SetRecordKeeping decides whether any room, also a direct room, keeps the
+        earlier versions of its messages, and whether it is on a legal hold. Both
+        also apply to its threads. The call needs feature level 3.
+      description: |-
+        With keep_versions, each edit and each deletion keeps what it replaces,
+        including files, for HostService.ReadVersions and for exports. The room
+        stays when its last member leaves. Retention, erasure and DeleteRoom remove
+        the versions with their messages.
+
+        During a legal hold, no message of the room expires. DeleteRoom fails, and so
+        does the deletion or erasure of an account that has written in the room.
+        An erasure that has already begun continues.
+
+        Reasons:
+
+          - NO_SUCH_ROOM (NOT_FOUND), also for a thread.
+          - LEGAL_HOLD (FAILED_PRECONDITION) if a room on hold would keep no
+            versions.
+          - LIMIT (RESOURCE_EXHAUSTED) if 10,000 rooms are on hold.
+          - OPERATION_TOO_OLD (FAILED_PRECONDITION) if the call was delayed, and
+            would undo a newer one.
+
+        Retry: safe.
+      operationId: AdminService_SetRecordKeeping
+      responses:
+        "200":
+          description: A successful response.
+          schema:
+            $ref: '#/definitions/SetRecordKeepingResponse'
+        default:
+          description: An error with code, message and details.
+          schema:
+            type: object
+      parameters:
+        - name: body
+          description: SetRecordKeepingRequest changes only the fields that are set.
+          in: body
+          required: true
+          schema:
+            $ref: '#/definitions/SetRecordKeepingRequest'
       tags:
         - AdminService
   /raftchat.admin.v1.AdminService/DeleteRoom:
@@ -2791,6 +2836,32 @@ paths:
           required: true
           schema:
             $ref: '#/definitions/ReadMessagesRequest'
+      tags:
+        - HostService
+  /raftchat.admin.v1.HostService/ReadVersions:
+    post:
+      summary: |-
+        ReadVersions returns what edits and a deletion have replaced in a message,
+        while its room kept versions; see AdminService.SetRecordKeeping.
+      description: |-
+        Reasons: NO_SUCH_ROOM, NO_SUCH_MESSAGE also for an expired message
+        (NOT_FOUND).
+      operationId: HostService_ReadVersions
+      responses:
+        "200":
+          description: A successful response.
+          schema:
+            $ref: '#/definitions/ReadVersionsResponse'
+        default:
+          description: An error with code, message and details.
+          schema:
+            type: object
+      parameters:
+        - name: body
+          in: body
+          required: true
+          schema:
+            $ref: '#/definitions/ReadVersionsRequest'
       tags:
         - HostService
   /raftchat.admin.v1.HostService/ReadFile:
@@ -5239,6 +5310,25 @@ definitions:
       page:
         $ref: '#/definitions/ListMessagesResponse'
         description: One page of the messages.
+  ReadVersionsRequest:
+    type: object
+    properties:
+      roomId:
+        type: string
+        description: The room or thread of the message.
+      seq:
+        type: string
+        format: uint64
+        description: The number of the message.
+  ReadVersionsResponse:
+    type: object
+    properties:
+      versions:
+        type: array
+        items:
+          $ref: '#/definitions/MessageVersion'
+        description: All versions, oldest first, without the present content of the
+          message.
   Receipt:
     type: object
     properties:
@@ -5908,6 +5998,27 @@ definitions:
         type: boolean
         description: Whether this is the session of the caller.
     description: Session is one login of a user.
+  SetRecordKeepingRequest:
+    type: object
+    properties:
+      operationId:
+        type: string
+      roomId:
+        type: string
+      keepVersions:
+        type: boolean
+        description: False keeps no further versions. The existing ones stay.
+      legalHold:
+        type: boolean
+        description: True also sets keep_versions, which stays set after the hold.
+    description: SetRecordKeepingRequest changes only the fields that are set.
+  SetRecordKeepingResponse:
+    type: object
+    properties:
+      room:
+        $ref: '#/definitions/Room'
+        description: The room after the call, without the fields that depend on a
+          user.
   Settings:
     type: object
     properties:

@@ -137,6 +137,10 @@ var (
 	ErrTooLate = errors.New(
 		"the message is too old for this change; send a new one, or ask a moderator or an operator to delete it")
 
+	// ErrLegalHold means that the call would remove something that a legal hold
+	// of a room preserves. Retry after an operator has ended the hold.
+	ErrLegalHold = errors.New("not possible during a legal hold")
+
 	// ErrRevisionChanged means that the message was edited after the caller
 	// read it. Read the message again.
 	ErrRevisionChanged = errors.New("the message was edited in the meantime")

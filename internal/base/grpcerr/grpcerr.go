@@ -77,6 +77,7 @@ var mappings = []mapping{
 	{chaterr.ErrNotAllowed, codes.PermissionDenied, "NOT_ALLOWED", 0},
 	{chaterr.ErrNotAccepted, codes.PermissionDenied, "NOT_ACCEPTED", 0},
 	{chaterr.ErrTooLate, codes.FailedPrecondition, "TOO_LATE", 0},
+	{chaterr.ErrLegalHold, codes.FailedPrecondition, "LEGAL_HOLD", 0},
 	{chaterr.ErrRevisionChanged, codes.Aborted, "REVISION_CHANGED", 0},
 	{chaterr.ErrStreamEnded, codes.FailedPrecondition, "STREAM_ENDED", 0},
 	{chaterr.ErrSlowDown, codes.ResourceExhausted, "SLOW_DOWN", 0},

@@ -515,6 +515,7 @@ func (r *mirroredRoom) setSharedFields(from *client.Room) {
 	r.AvatarURI = from.AvatarURI
 	r.AvatarFromHost = from.AvatarFromHost
 	r.HidesAudience = from.HidesAudience
+	r.KeepsVersions = from.KeepsVersions
 	r.Data = from.Data
 	r.Rules = from.Rules
 	r.Members = from.Members

@@ -42,6 +42,8 @@ type Generator struct {
 	lastID          uint64            // of an account, a session, a room or a report
 	lastReport      uint64
 	importRoom      uint64 // of the last import
+	recordRoom      uint64 // the last room that was to keep versions
+	heldRoom        uint64 // or 0
 	index           uint64 // of the last entry with a command that succeeded
 	timeMS          int64  // of that entry
 	files           []file // in the order of their reservation
@@ -104,6 +106,9 @@ func (g *Generator) Next() (account, sessionID uint64, payload proto.Message) {
 	}
 	if g.IntN(40) == 0 {
 		return 0, 0, g.fileCleanupPayload()
+	}
+	if g.IntN(15) == 0 {
+		return 0, 0, g.recordPayload()
 	}
 	if g.IntN(15) == 0 && len(g.sessions) > 0 {
 		return g.streamCommand()
@@ -304,6 +309,9 @@ func (g *Generator) importPayload() proto.Message {
 		if g.IntN(3) == 0 {
 			m.UpdateTimeMs = m.TimeMs + 1e12*(g.Int64N(4)/3)
 			m.Reactions = []*fsmpb.ImportMessages_Reaction{{Key: "key0", Users: []uint32{g.Uint32N(2), g.Uint32N(2)}}}
+		}
+		if m.Key%4 == 0 {
+			m.Versions = []*fsmpb.ImportMessages_Version{{Text: "old", ReplaceTimeMs: m.TimeMs, Editor: &m.Sender}}
 		}
 		c.Messages = append(c.Messages, m)
 	}

@@ -108,7 +108,8 @@ type exporter struct {
 // Export writes the named file with one JSON object in each line, and the stored
 // files to a directory beside it: "chat.files" for "chat.jsonl". Only their
 // owner can read them. It continues after a failover, and has nothing that was
-// deleted, erased or expired when it began.
+// erased or expired when it began. It has deleted messages only as the versions
+// that their rooms keep.
 //
 // If data cannot be exported, such as a file that the bucket has lost, Export
 // writes everything else, and returns [ErrIncomplete]. After any other error, it
@@ -281,7 +282,8 @@ func (e *exporter) exportRooms(ctx context.Context, ids []string) error {
 		}
 
 		// An import needs each user before the first line that names the user.
-		newUsers := slices.DeleteFunc(findUsers(records), func(user string) bool { return e.users[user] })
+		users := append(findUsers(records), findVersionUsers(records)...)
+		newUsers := slices.DeleteFunc(users, func(user string) bool { return e.users[user] })
 		if err := e.exportUsers(ctx, newUsers, true); err != nil {
 			return err
 		}

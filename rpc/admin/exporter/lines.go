@@ -80,6 +80,8 @@ func (e *exporter) writeRoom(ctx context.Context, r *adminpb.ImportMessagesReque
 	l.Topic = r.Topic
 	l.AvatarFromHost = r.Details.AvatarFromHost
 	l.HidesAudience = r.Details.HidesAudience
+	l.KeepsVersions = r.Details.KeepsVersions
+	l.LegalHold = r.Details.LegalHold
 	l.ArchivedForAll = r.Details.Archived
 	if r.RoomName != "" { // also if it is false, so that no option makes the room public
 		l.Public = &r.Public
@@ -104,8 +106,13 @@ func (e *exporter) writeMessage(ctx context.Context, m *adminpb.ImportedMessage)
 	if err != nil {
 		return err
 	}
-	if m.Text == "" && m.Data == "" && len(attachments) == 0 { // a thread may still need its root
-		l.Deleted = true
+	versions, err := e.saveVersions(ctx, m.Versions)
+	if err != nil {
+		return err
+	}
+
+	l.Deleted = m.Text == "" && m.Data == "" && len(attachments) == 0
+	if l.Deleted && len(versions) == 0 { // a thread may still need its root
 		e.out.write(l)
 		return nil
 	}
@@ -123,6 +130,7 @@ func (e *exporter) writeMessage(ctx context.Context, m *adminpb.ImportedMessage)
 		Requester:        m.Requester,
 		ShowsRequester:   m.ShowsRequester,
 		Attachments:      attachments,
+		Versions:         versions,
 	}
 	if !m.System {
 		l.Sender = &m.Sender

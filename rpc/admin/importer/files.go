@@ -36,6 +36,12 @@ type localFile struct {
 	index int     // of its message or user in the request, or roomAvatar
 }
 
+// identity is equal for a file that a message shares with its versions.
+func (f localFile) identity() localFile {
+	f.uri = nil
+	return f
+}
+
 // These are the limits of raftchat.v1.FileService for the name or the media type
 // of a file, and for an avatar or a thumbnail.
 const (
@@ -68,8 +74,12 @@ func openFileDir(name string) (*os.Root, error) {
 
 // checkFiles returns why the files of a record cannot be uploaded or used, or "".
 func (im *importer) checkFiles(files []localFile) (note string) {
+	isChecked := map[localFile]bool{}
 	for _, f := range files {
-		note = cmp.Or(note, im.checkFile(f))
+		if !isChecked[f.identity()] {
+			isChecked[f.identity()] = true
+			note = cmp.Or(note, im.checkFile(f))
+		}
 	}
 	return note
 }
@@ -143,9 +153,15 @@ func (im *importer) uploadFiles(ctx context.Context, b *batch) (uploaded int, er
 		return 0, err
 	}
 
+	uris := map[localFile]string{}
 	for _, f := range b.files {
 		isNeeded := slices.Contains(plan.NewIndexes, int32(f.index)) || (f.index == roomAvatar && plan.NewRoom)
 		if !isNeeded {
+			continue
+		}
+
+		if uri, isShared := uris[f.identity()]; isShared {
+			*f.uri = uri
 			continue
 		}
 
@@ -155,6 +171,7 @@ func (im *importer) uploadFiles(ctx context.Context, b *batch) (uploaded int, er
 				return uploaded, fmt.Errorf("upload %s: %w", f.path, err)
 			}
 		}
+		uris[f.identity()] = *f.uri
 		uploaded++
 	}
 	return uploaded, nil

@@ -350,6 +350,10 @@ func (im *importer) renameUsers(r *record) {
 	for _, reaction := range r.message.GetReactions() {
 		lists = append(lists, reaction.Users)
 	}
+	for _, v := range r.message.GetVersions() {
+		lists = append(lists, v.Mentions)
+		v.Editor = rename(v.Editor)
+	}
 	for _, names := range lists {
 		for i := range names {
 			names[i] = rename(names[i])
@@ -599,6 +603,9 @@ func (im *importer) flush(r room) {
 	describe(slices.Concat(b.request.Members, b.request.DirectUsers)...)
 	for _, m := range b.request.Messages {
 		describe(m.Sender, m.Requester)
+		for _, v := range m.Versions {
+			describe(v.Editor)
+		}
 		for _, reaction := range m.Reactions {
 			describe(reaction.Users...)
 		}

@@ -248,7 +248,7 @@ func TestImport_BadFile(t *testing.T) {
 
 	long := strings.Repeat("x", 2*maxRecordBytes)
 	for _, tt := range []struct{ content, want string }{
-		{"\n" + long, "line 2 is longer than 1 MiB"},
+		{"\n" + long, "line 2 is longer than 2 MiB"},
 		{pack(t, "channels.json", "[]")[:100], "truncated"},
 		{pack(t, "a/channels.json", "[]", "b/channels.json", "[]"), "several"},
 		{pack(t, "channels.json", `[{"id":"C","name":"a"}]`, "groups.json", `[{"id":"G","name":"a"}]`), "same name"},

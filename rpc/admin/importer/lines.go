@@ -45,7 +45,7 @@ func readExportTime(r io.Reader) (*timestamppb.Timestamp, error) {
 // Its rooms could lack messages, members and bans.
 func readLines(r io.Reader, yield func(record) error) error {
 	lines := bufio.NewScanner(textinput.NewReader(r))
-	lines.Buffer(make([]byte, 64<<10), maxRecordBytes)
+	lines.Buffer(make([]byte, 64<<10), maxLineBytes)
 
 	number := 1
 	done := int64(0)
@@ -77,7 +77,7 @@ func readLines(r io.Reader, yield func(record) error) error {
 
 	switch err := lines.Err(); {
 	case errors.Is(err, bufio.ErrTooLong):
-		return fmt.Errorf("line %d is longer than 1 MiB; write each message on a line of its own, "+
+		return fmt.Errorf("line %d is longer than 2 MiB; write each message on a line of its own, "+
 			"and divide a long list of members among several lines", number)
 	case err == nil && done == 0:
 		return errors.New("the file is empty; copy it again, or export again")
@@ -256,7 +256,8 @@ func fillRoom(rec *record, l *migration.Line) error {
 	rec.topic = l.Topic
 	rec.members = l.Members
 	rec.public = l.Public
-	if l.Time+l.Data+l.AvatarURI+l.AvatarFile == "" && l.Rules == nil && !l.HidesAudience && !l.ArchivedForAll {
+	hasSwitch := l.HidesAudience || l.ArchivedForAll || l.KeepsVersions || l.LegalHold
+	if l.Time+l.Data+l.AvatarURI+l.AvatarFile == "" && l.Rules == nil && !hasSwitch {
 		return nil
 	}
 
@@ -268,6 +269,8 @@ func fillRoom(rec *record, l *migration.Line) error {
 		CreateTime:     p.optionalTime("time", l.Time),
 		Rules:          parseProto[chatpb.Rules](&p, "rules", l.Rules),
 		HidesAudience:  l.HidesAudience,
+		KeepsVersions:  l.KeepsVersions,
+		LegalHold:      l.LegalHold,
 		Archived:       l.ArchivedForAll,
 	}
 	rec.addFile(localFile{path: l.AvatarFile, isPreview: true, uri: &rec.details.AvatarUri})
@@ -302,7 +305,15 @@ func fillMessage(rec *record, l *migration.Line) error {
 		}
 	}
 
-	for _, a := range l.Attachments {
+	m.Attachments = rec.parseAttachments(&p, l.Attachments)
+	m.Versions = rec.parseVersions(&p, l.Versions)
+	rec.message = m
+	return p.err
+}
+
+// parseAttachments converts attachments, and adds their files to the record.
+func (r *record) parseAttachments(p *fieldParser, attachments []migration.Attachment) (all []*chatpb.Attachment) {
+	for _, a := range attachments {
 		hash, err := hex.DecodeString(a.SHA256)
 		if err != nil {
 			p.fail("sha256 is not hexadecimal; correct it or remove it")
@@ -319,13 +330,11 @@ func fillMessage(rec *record, l *migration.Line) error {
 			ThumbnailUri: a.ThumbnailURI,
 			Data:         a.Data,
 		}
-		rec.addFile(localFile{path: a.File, name: a.Name, mediaType: a.MediaType, sha256: a.SHA256, uri: &out.Uri})
-		rec.addFile(localFile{path: a.ThumbnailFile, isPreview: true, uri: &out.ThumbnailUri})
-		m.Attachments = append(m.Attachments, out)
+		r.addFile(localFile{path: a.File, name: a.Name, mediaType: a.MediaType, sha256: a.SHA256, uri: &out.Uri})
+		r.addFile(localFile{path: a.ThumbnailFile, isPreview: true, uri: &out.ThumbnailUri})
+		all = append(all, out)
 	}
-
-	rec.message = m
-	return p.err
+	return all
 }
 
 func fillMember(rec *record, l *migration.Line) error {

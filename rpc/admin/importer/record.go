@@ -100,8 +100,13 @@ const (
 	rejected = adminpb.ImportNoteKind_IMPORT_NOTE_KIND_REJECTED
 )
 
-// maxRecordBytes limits a line of JSON and a message of Slack.
-const maxRecordBytes = 1 << 20
+const (
+	// maxRecordBytes limits a message of Slack.
+	maxRecordBytes = 1 << 20
+	// maxLineBytes limits a line of JSON. Escapes can make the versions of a
+	// message six times as long as they are in a request.
+	maxLineBytes = 2 << 20
+)
 
 // reader passes the records of a file to a function, until that function
 // returns an error.

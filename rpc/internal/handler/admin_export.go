@@ -68,6 +68,8 @@ func toExportedRoom(r state.ExportedRoom) *adminpb.ImportMessagesRequest {
 			Data:           room.Data,
 			CreateTime:     room.CreateTime,
 			HidesAudience:  room.HidesAudience,
+			KeepsVersions:  room.KeepsVersions,
+			LegalHold:      room.LegalHold,
 			Archived:       room.Archived,
 		},
 	}
@@ -88,7 +90,7 @@ func toExportedRoom(r state.ExportedRoom) *adminpb.ImportMessagesRequest {
 func toExportedMessage(m state.ExportedMessage) *adminpb.ImportedMessage {
 	out := &adminpb.ImportedMessage{
 		Id:               formatPlace(m.Place),
-		Deleted:          m.IsGone,
+		Deleted:          m.IsGone || m.DeleteTimeMS != 0,
 		Sender:           m.Sender,
 		System:           m.System,
 		CreateTime:       toTimestamp(m.TimeMS),
@@ -104,6 +106,7 @@ func toExportedMessage(m state.ExportedMessage) *adminpb.ImportedMessage {
 		Requester:        m.Requester,
 		ShowsRequester:   m.ShowsRequester && m.Requester != "",
 		Attachments:      toAttachments(m.Attachments),
+		Versions:         toVersions(m.Versions),
 	}
 
 	quoted := state.MessagePlace{Seq: m.ReplyTo}

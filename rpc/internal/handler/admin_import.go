@@ -155,7 +155,8 @@ func importCost(m *adminpb.ImportedMessage) int {
 		reactors += len(r.Users)
 	}
 	files := 2 * min(len(m.Attachments), state.MaxAttachments) // with thumbnails
-	return 1 + min(len(m.Mentions), state.MaxMentions) + min(reactors, maxImportReactors) + files
+	return 1 + min(len(m.Mentions), state.MaxMentions) + min(reactors, maxImportReactors) + files +
+		versionsCost(m.Versions)
 }
 
 // flushCommand proposes the command, and begins the next one.
@@ -228,6 +229,8 @@ func toImportedDetails(d *adminpb.ImportedRoomDetails) *state.ImportedDetails {
 		Data:           d.Data,
 		CreateTimeMs:   d.CreateTime.AsTime().UnixMilli(),
 		HidesAudience:  d.HidesAudience,
+		KeepsVersions:  d.KeepsVersions,
+		LegalHold:      d.LegalHold,
 		Archived:       d.Archived,
 	}
 }
@@ -334,12 +337,22 @@ func (c *importCall) convertMessage(m *adminpb.ImportedMessage) (out *state.Impo
 		return nil, grpcerr.Invalid("the time of the edit", "is in the future; correct it or its zone")
 	}
 
-	if m.Deleted {
-		return &state.ImportedMessage{Key: out.Key, ThreadRoot: out.ThreadRoot, TimeMs: out.TimeMs, Deleted: true}, nil
+	place := &state.ImportedMessage{Key: out.Key, ThreadRoot: out.ThreadRoot, TimeMs: out.TimeMs, Deleted: true}
+	switch {
+	case m.Deleted && len(m.Versions) == 0:
+		return place, nil
+	case m.Deleted:
+		place.System = out.System
+		place.ReplyTo = out.ReplyTo
+		out = place
+	default:
+		out.Mentions, out.Attachments, err = c.convertContent(m)
+		if err := cmp.Or(err, checkMessageType(m.Type, m.Text), checkChoices(m.Choices)); err != nil {
+			return nil, err
+		}
 	}
 
-	out.Mentions, out.Attachments, err = c.convertContent(m)
-	if err := cmp.Or(err, checkMessageType(m.Type, m.Text), checkChoices(m.Choices)); err != nil {
+	if err := c.addVersions(out, m.Versions); err != nil {
 		return nil, err
 	}
 	if m.Requester != "" {
@@ -358,12 +371,13 @@ func (c *importCall) convertMessage(m *adminpb.ImportedMessage) (out *state.Impo
 // has one.
 func (c *importCall) addSender(m *adminpb.ImportedMessage) (uint32, error) {
 	isStored := func(a *chatpb.Attachment) bool { return isFileURI(a.GetUri()) || isFileURI(a.GetThumbnailUri()) }
+	hasStored := func(v *adminpb.MessageVersion) bool { return slices.ContainsFunc(v.Attachments, isStored) }
 	switch {
 	case !m.System:
 		return c.addUser("sender", m.Sender)
 	case m.Sender != "":
 		return 0, grpcerr.Invalid("sender", "is set together with system; omit one of them")
-	case slices.ContainsFunc(m.Attachments, isStored):
+	case slices.ContainsFunc(m.Attachments, isStored), slices.ContainsFunc(m.Versions, hasStored):
 		return 0, grpcerr.Invalid("attachments", "has a stored file, but the message has no sender; name one")
 	default:
 		return 0, nil

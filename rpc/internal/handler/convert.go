@@ -89,6 +89,8 @@ func toRoom(r state.Room) *chatpb.Room {
 		AvatarUri:            r.AvatarURI,
 		AvatarFromHost:       r.AvatarFromHost,
 		HidesAudience:        r.HidesAudience,
+		KeepsVersions:        r.KeepsVersions,
+		LegalHold:            r.LegalHold,
 		Data:                 r.Data,
 		Peer:                 r.Peer,
 		CreateTime:           toTimestamp(r.CreateTimeMS),

@@ -132,6 +132,7 @@ func (s hostService) EnsureRoom(
 		Rules:        toStateRules(r.Rules),
 		RemoveOthers: r.RemoveOthers,
 		Unread:       r.Unread,
+		KeepVersions: r.KeepVersions,
 		Archived:     r.Archived,
 	}
 	if r.RemoveOthers && len(r.Members) > state.MaxNamedMembers { // "make several calls" would be bad advice

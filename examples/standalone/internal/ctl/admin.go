@@ -63,6 +63,9 @@ var adminCommands = []struct {
 	{"remove-members", "ROOM NAME... [--yes]", "Remove members of a room", removeMembers},
 	{"post", "ROOM TEXT [--sender] [--type] [--data]", "Send a message to any room", post},
 	{"read-messages", "ROOM", "Show the last 100 messages of any room", readMessages},
+	{"set-record-keeping", "ROOM [--keep-versions] [--legal-hold] [--yes]",
+		"Keep earlier versions, or set a legal hold", setRecordKeeping},
+	{"read-versions", "MESSAGE", "Show what edits and a deletion have replaced", readVersions},
 }}, {"Reports", []tool{
 	{"list-reports", "[--resolved]", "List the open reports of the last 30 days", listReports},
 	{"download-report", "REPORT [DIR]", "Save the files of a reported message", downloadReport},
@@ -112,6 +115,7 @@ type adminFlags struct {
 	unread                                 uint64
 	password, endSessions, erase, resolved bool
 	operator, disabled                     *bool
+	keepVersions, legalHold                *bool
 	settings                               adminpb.UpdateSettingsRequest
 }
 
@@ -159,6 +163,8 @@ func (f *adminFlags) addTo(s *pflag.FlagSet) {
 
 	addSwitch(&f.operator, "operator", "let the user manage all accounts, rooms and settings")
 	addSwitch(&f.disabled, "disabled", "reject the logins of the account, and end its sessions")
+	addSwitch(&f.keepVersions, "keep-versions", "keep what edits and deletions replace")
+	addSwitch(&f.legalHold, "legal-hold", "also stop the retention, and the deletion of the room and its authors")
 	addSwitch(&f.settings.GuestsAllowed, "guests-allowed", "let people chat as guests, without a registration")
 	addSwitch(&f.settings.RegistrationClosed, "registration-closed",
 		"let only operators create accounts with passwords")

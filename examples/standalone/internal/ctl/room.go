@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strconv"
 	"strings"
 
 	"example.com/chat/examples/internal/cli"
@@ -32,8 +31,11 @@ func listRooms(ctx context.Context, c *call) error {
 	}
 	c.printRow(nil, "ID", "KIND", "MEMBERS", "MESSAGES", "ROLE", "NAME")
 	for _, r := range rooms {
-		c.printRow(r, r.Id, formatEnum(r.Kind), fmt.Sprint(r.Members), fmt.Sprint(r.LastSeq),
-			formatEnum(r.Role), describeRoom(r))
+		name := describeRoom(r)
+		if r.LegalHold {
+			name += " (legal hold)"
+		}
+		c.printRow(r, r.Id, formatEnum(r.Kind), fmt.Sprint(r.Members), fmt.Sprint(r.LastSeq), formatEnum(r.Role), name)
 	}
 	return nil
 }
@@ -133,7 +135,7 @@ func confirmLastMember(ctx context.Context, c *call, room, user string) error {
 	rooms, err := requestRooms(ctx, c, &adminpb.ListRoomsRequest{User: user})
 	for _, r := range rooms {
 		isLastMember := r.Members == 1 && r.Role >= chatpb.MemberRole_MEMBER_ROLE_READER
-		if r.Id == room && r.Kind == chatpb.RoomKind_ROOM_KIND_PRIVATE && r.Key == "" && isLastMember {
+		if r.Id == room && r.Kind == chatpb.RoomKind_ROOM_KIND_PRIVATE && r.Key == "" && isLastMember && !r.KeepsVersions {
 			return c.confirm("remove the last member of " + describeRoom(r) + ", which deletes this private room")
 		}
 	}
@@ -168,16 +170,15 @@ func deleteMessages(ctx context.Context, c *call) error {
 	var place string
 	var seqs []uint64
 	for _, id := range c.arguments {
-		i := strings.LastIndexByte(id, ':')
-		seq, err := strconv.ParseUint(id[i+1:], 10, 64)
-		if err != nil || i < 1 {
-			return config.UsageErrorf("%q is not the ID of a message, such as r7:5 or '#lobby:5'", id)
+		room, seq, err := parseMessageID(id)
+		if err != nil {
+			return err
 		}
 		// One call deletes all its messages or none, but only in one room.
-		if place != "" && place != id[:i] {
+		if place != "" && place != room {
 			return config.UsageErrorf("the messages name several rooms; run the command once for each room")
 		}
-		place = id[:i]
+		place = room
 		seqs = append(seqs, seq)
 	}
 

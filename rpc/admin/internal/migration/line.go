@@ -88,6 +88,8 @@ type RoomFields struct {
 
 	HidesAudience  bool `json:"hides_audience,omitempty"`
 	ArchivedForAll bool `json:"archived_for_all,omitempty"`
+	KeepsVersions  bool `json:"keeps_versions,omitempty"`
+	LegalHold      bool `json:"legal_hold,omitempty"`
 }
 
 // MessageFields are the fields of a message.
@@ -106,6 +108,23 @@ type MessageFields struct {
 	Requester        string              `json:"requester,omitempty"`
 	ShowsRequester   bool                `json:"shows_requester,omitempty"`
 	Attachments      []Attachment        `json:"attachments,omitempty"`
+	Versions         []Version           `json:"versions,omitempty"`
+}
+
+// Version is a raftchat.admin.v1.MessageVersion.
+type Version struct {
+	Time             string       `json:"time,omitempty"`
+	Text             string       `json:"text,omitempty"`
+	Mentions         []string     `json:"mentions,omitempty"`
+	MentionsEveryone bool         `json:"mentions_everyone,omitempty"`
+	Type             string       `json:"type,omitempty"`
+	Data             string       `json:"data,omitempty"`
+	Choices          []string     `json:"choices,omitempty"`
+	Attachments      []Attachment `json:"attachments,omitempty"`
+	ReplaceTime      string       `json:"replace_time"`
+	Editor           string       `json:"editor,omitempty"`
+	ByApplication    bool         `json:"by_application,omitempty"`
+	Deleted          bool         `json:"deleted,omitempty"`
 }
 
 // Attachment refers to a file by its URI, or by its name in the [FileDir].
