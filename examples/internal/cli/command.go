@@ -418,7 +418,7 @@ func showHelp(_ context.Context, s *session, in arguments) error {
 		"/query NAME or /join ROOM opens a conversation. " +
 		"There, each line is a message, and commands begin with a slash.\n" +
 		"ID is the number of a message there, and elsewhere bob:5 or #lobby:5.\n" +
-		"A name must fit exactly one conversation. An ID such as #r7 or #lobby@r7 always works."
+		"A name must fit exactly one conversation. An ID such as #r482913057716 always works."
 	s.out.print(map[string]any{"commands": commandNames()}, "%s", trustedText(text))
 	return nil
 }

@@ -30,9 +30,9 @@ import (
 
 const adminHelp = `Manage accounts, rooms, reports and settings.
 
-ROOM is an ID such as r7, a name such as '#lobby', or a key such as
-key=order:4711. MESSAGE is a room and a number, such as r7:5. PATTERN is a part
-of a name or display name, in which * matches any text.
+ROOM is an ID such as r482913057716, a name such as '#lobby', or a key such as
+key=order:4711. MESSAGE is a room and a number, such as '#lobby:5'. PATTERN is a
+part of a name or display name, in which * matches any text.
 ROLE is banned, none, reader, member, moderator or owner.
 
 ` + connectionHelp
@@ -157,8 +157,8 @@ func (f *adminFlags) addTo(s *pflag.FlagSet) {
 	s.BoolVar(&f.password, "password", false, "ask for a new password, or read it from the standard input")
 	s.BoolVar(&f.endSessions, "end-sessions", false,
 		"end all sessions of the account, which revokes the tokens of a bot")
-	s.BoolVar(&f.erase, "erase", false,
-		"also delete all messages and reactions of the account, or of senders whose accounts are deleted")
+	s.BoolVar(&f.erase, "erase", false, "also delete all messages and reactions of the deleted account; "+
+		"with delete-messages, of each sender whose account is already deleted")
 	s.BoolVar(&f.resolved, "resolved", false, "list the resolved reports instead")
 
 	addSwitch(&f.operator, "operator", "let the user manage all accounts, rooms and settings")

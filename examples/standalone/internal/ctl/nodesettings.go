@@ -17,8 +17,8 @@ import (
 	"example.com/chat/examples/standalone/internal/bucketurl"
 )
 
-// NodeSettingsHelp is a paragraph in the help of each tool with --config-file.
-const NodeSettingsHelp = `The command accepts the flags, the variables and the --config-file of a node,
+// nodeSettingsHelp is a paragraph in the help of each tool with --config-file.
+const nodeSettingsHelp = `The command accepts the flags, the variables and the --config-file of a node,
 and ignores the settings that it does not need.`
 
 // nodeSettings are the settings of a node, as a tool for emergencies has
@@ -47,7 +47,7 @@ func (c *call) acceptNodeSettings(cmd *cobra.Command, t tool) {
 		return
 	}
 
-	cmd.Long = cmp.Or(cmd.Long, cmd.Short+".") + "\n\n" + NodeSettingsHelp
+	cmd.Long = cmp.Or(cmd.Long, cmd.Short+".") + "\n\n" + nodeSettingsHelp
 	c.node.flags.VisitAll(func(f *pflag.Flag) {
 		if cmd.Flags().Lookup(f.Name) == nil {
 			cmd.Flags().AddFlag(&pflag.Flag{

@@ -65,7 +65,8 @@ func findRoomID(ctx context.Context, c *call, room string) (string, error) {
 	name, isName := strings.CutPrefix(room, "#")
 	if !isName {
 		if strings.TrimRight(room, "0123456789") != "r" {
-			return "", config.UsageErrorf("%q is neither the ID of a room, such as r7, nor a name such as '#lobby'", room)
+			return "", config.UsageErrorf("%q is neither the ID of a room, such as r482913057716, "+
+				"nor a name such as '#lobby'", room)
 		}
 		return room, nil
 	}
