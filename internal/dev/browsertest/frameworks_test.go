@@ -2,6 +2,7 @@ package browsertest
 
 import (
 	"fmt"
+	"net/http"
 	"os"
 	"path/filepath"
 	"testing"
@@ -11,6 +12,7 @@ import (
 
 	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/dev/must"
+	"example.com/chat/rpc/admin"
 	"example.com/chat/rpc/client"
 )
 
@@ -27,7 +29,7 @@ func TestFrameworks(t *testing.T) {
 	}{
 		{"React 18", "react.jsx", []string{"react@18.3.1", "react-dom@18.3.1", radix, "jsdom@26.1.0"}},
 		{"React 19", "react.jsx", []string{"react@19.3.1", "react-dom@19.3.1", radix, "jsdom@26.1.0"}},
-		{"Vue", "vue.js", []string{"vue@3.5.48"}},
+		{"Vue", "vue.js", []string{"vue@3.5.48", "vite@8.4.6", "@vitejs/plugin-vue@6.1.1"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			if c.name == "React 18" {
@@ -70,8 +72,41 @@ func TestFrameworks(t *testing.T) {
 			a.expect(`hasSeen`, "false")
 			a.run(`await logout(); logIn("ada")`)
 			a.sees("#titles, [part=list]", "Secret of Ada")
+
+			if !isReact {
+				checkVueGuide(t, dir, s)
+			}
 		})
 	}
+}
+
+// checkVueGuide builds the excerpts of vue.md with Vite, and runs them.
+func checkVueGuide(t *testing.T, dir string, s testSite) {
+	for name, text := range map[string]string{
+		"vite.config.js": readExamples(t, docs+"howto/vue.md", "js"),
+		"Inbox.vue":      readExamples(t, docs+"howto/vue.md", "vue"),
+		"index.html":     `<!doctype html><div id="root"></div><script type="module" src="./guide.js"></script>`,
+	} {
+		assert.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
+	}
+	runCommand(t, dir, "node_modules/.bin/vite", "build", "--base", "./")
+	s.mux.Handle("/vue/", http.StripPrefix("/vue/", http.FileServer(http.Dir(filepath.Join(dir, "dist")))))
+
+	app := s.node.Admin()
+	must.Get(app.EnsureRoom(t.Context(), admin.Room{Key: "other", DisplayName: "Other", Members: []string{"eve"}}))
+	must.Get(app.EnsureRoom(t.Context(), admin.Room{Key: "order:8", DisplayName: "Lamp", Members: []string{"eve"}}))
+	must.Get(app.Post(t.Context(), client.ToKey("other"), client.Draft{Text: "not an order"}))
+	must.Get(app.Post(t.Context(), client.ToKey("order:8"), client.Draft{Type: "order", Text: "a card", Data: `{"id": 8}`}))
+
+	a := openURL(t, "eve", s.url+"/vue/", pageOptions{})
+	a.sees("h2", "2 conversations")
+	a.waitFor(`$("chat-unread").count === 1`)
+	a.click(".entry", "Lamp")
+	a.misses(".entry", "Other")
+	a.sees("chat-room b", "Order 8")
+
+	a.waitFor(`mirror.value.rooms.length === 2 && shared.value.mirror.rooms.length === 2`)
+	a.expect(`client.value.token`, "")
 }
 
 // checkRadixDialog: in the application's dialog, the element keeps the input

@@ -171,6 +171,9 @@ export interface Subscription extends AsyncGenerator<Event, void, undefined> {
  * search, an export or a mirror then ends with UNAUTHENTICATED.
  */
 export class Client {
+  /** The tag keeps Vue from using a proxy, which would lack the private fields. */
+  readonly [Symbol.toStringTag] = "Client";
+
   /** The methods for accounts and sessions. */
   readonly accounts: Service<typeof AccountService>;
 

@@ -61,6 +61,9 @@ const failureTime = 60_000;
  * FileService in the schema lists the reasons of errors.
  */
 export class Files {
+  /** The tag keeps Vue from using a proxy, which would lack the private fields. */
+  readonly [Symbol.toStringTag] = "Files";
+
   #transport: FailoverTransport;
   #urls: URLCache;
   #shown = new WeakMap<Element, AbortController>();

@@ -50,6 +50,9 @@ type Ending = "finish" | "interrupt";
  * content of the draft, and only the last one has the choices.
  */
 export class MessageWriter {
+  /** The tag keeps Vue from using a proxy, which would lack the private fields. */
+  readonly [Symbol.toStringTag] = "MessageWriter";
+
   /**
    * The labels that readers can choose as their reply: at most 10, each of 1 to
    * 80 bytes. Set them before {@link close}, or in the draft.

@@ -69,6 +69,9 @@ const reloadSpread = 500;
  * in {@link listStranded}.
  */
 export class Mirror {
+  /** The tag keeps Vue from using a proxy, which would lack the private fields. */
+  readonly [Symbol.toStringTag] = "Mirror";
+
   /** The name of the user; see {@link MirrorOptions.user}. */
   readonly user: string;
 

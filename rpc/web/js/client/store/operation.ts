@@ -27,6 +27,9 @@ const setters = /^(Update|Set|Block|Archive|React|Pin|Save)/;
  * Nothing is stored, so use Mirror.change for what the program shows at once.
  */
 export class Operation {
+  /** The tag keeps Vue from using a proxy, which would lack the private fields. */
+  readonly [Symbol.toStringTag] = "Operation";
+
   readonly accounts: Client["accounts"];
   readonly rooms: Client["rooms"];
   readonly messages: Client["messages"];

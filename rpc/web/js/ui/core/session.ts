@@ -69,6 +69,9 @@ type TabMessage = { user: string; isPresent?: boolean };
  * page; see {@link confirmUser}.
  */
 class Session {
+  /** The tag keeps Vue from using a proxy, which would lack the private fields. */
+  readonly [Symbol.toStringTag] = "Session";
+
   /**
    * The state is "starting" until the user is known. {@link mirror} exists only
    * while the state is "open", and Mirror.state then describes the connection.
