@@ -240,7 +240,7 @@ func TestMoveTenant(t *testing.T) {
 
 	// 2. Export, and 3. import.
 	writeFiles(t, s.dir, map[string]string{"acme.txt": strings.Join(acme, "\n")})
-	for line := range strings.Lines(readExamples(t, docs+"howto/capacity.md", "sh")) {
+	for line := range strings.Lines(readExamples(t, docs+"howto/tenants.md", "sh")) {
 		command, _, _ := strings.Cut(strings.TrimPrefix(line, "./standalone "), " --servers ")
 		s.runTool(map[bool]tenantCluster{true: a, false: b}[strings.Contains(line, "a1.example")], command)
 	}
@@ -281,10 +281,18 @@ func TestMoveTenant(t *testing.T) {
 	gus.expect(`troubles`, "0")
 }
 
-// TestMoveTenant_Guide expects that the guide has the functions below.
+// TestMoveTenant_Guide expects that this package has the same functions as the
+// example from which readers of the guide copy them.
 func TestMoveTenant_Guide(t *testing.T) {
-	examples := strings.ReplaceAll(readExamples(t, docs+"howto/capacity.md", "go"), "}\n//", "}\n\n//")
-	assert.Contains(t, string(must.Get(os.ReadFile("move_test.go"))), examples)
+	read := func(name string) string { return string(must.Get(os.ReadFile(name))) }
+	source := read("move_test.go") + read("supportdesk_test.go")
+
+	// The first part has the imports, and the second is the example itself.
+	functions := strings.Split(read("../../../rpc/admin/exporter/example_test.go"), "\n\n// ")[2:]
+	assert.Equal(t, 5, len(functions))
+	for _, f := range functions {
+		assert.Contains(t, source, f)
+	}
 }
 
 // listEnabled returns those users who have an account that is not disabled.

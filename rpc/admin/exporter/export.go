@@ -146,7 +146,7 @@ func (s *Summary) checkComplete() error {
 	if n := len(s.SharedRooms); n > 0 {
 		gaps = append(gaps, fmt.Sprintf("%d of the rooms of these users, because they share them with outsiders, "+
 			"or the keys lack the prefix; erasing the users would remove their messages there; "+
-			`see "Shared rooms" in examples/docs/howto/capacity.md`, n))
+			`see "Shared rooms" in examples/docs/howto/tenants.md`, n))
 	}
 	if n := s.OmittedReactions; n > 0 {
 		gaps = append(gaps, fmt.Sprintf("%d of the reactions, because it keeps at most %d for a message; "+
@@ -168,7 +168,7 @@ func (e incompleteError) Unwrap() error { return ErrIncomplete }
 // FindExtraRooms returns the IDs of the rooms that belong to a tenant although
 // their keys do not say so, such as the public rooms that only its users use.
 // Delete these rooms before the users, because they are found through the users;
-// see examples/docs/howto/users.md.
+// see examples/docs/howto/tenants.md.
 //
 // The result is [Summary.ExtraRooms] of an export with the same options, except
 // for the rooms to which the application has given a key without KeyPrefix. These

@@ -87,7 +87,7 @@ func parseMessageID(id string) (room string, seq uint64, err error) {
 	i := strings.LastIndexByte(id, ':')
 	seq, err = strconv.ParseUint(id[i+1:], 10, 64)
 	if err != nil || i < 1 {
-		return "", 0, config.UsageErrorf("%q is not the ID of a message, such as r7:5 or '#lobby:5'", id)
+		return "", 0, config.UsageErrorf("%q is not the ID of a message, such as r482913057716:5 or '#lobby:5'", id)
 	}
 	return id[:i], seq, nil
 }
