@@ -295,3 +295,20 @@ export const theme = css`
     }
   }
 `;
+
+/**
+ * fillParent makes an element as high as its parent. If the parent has no height,
+ * the frame gives the element one.
+ */
+export const fillParent = css`
+  :host {
+    display: grid;
+    grid-template: minmax(0, 1fr) / minmax(0, 1fr);
+    height: 100%;
+  }
+  .frame {
+    height: 560px;
+    min-height: 100%;
+    max-height: 100%;
+  }
+`;

@@ -27,7 +27,7 @@ import { fireOpen, type RoomList } from "../rooms/roomlist.ts";
 import { session } from "../core/session.ts";
 import { showStranded } from "../composer/stranded.ts";
 import { showPending } from "../widgets/pending.ts";
-import { theme } from "../core/theme.ts";
+import { fillParent, theme } from "../core/theme.ts";
 import { ConversationElement } from "./conversationelement.ts";
 
 /** Below this width in pixels, the list and the conversation alternate. */
@@ -75,13 +75,9 @@ export class ChatApp extends ConversationElement {
 
   static styles = [
     theme,
+    fillParent,
     noticeStyles,
     css`
-      :host {
-        display: grid;
-        grid-template: minmax(0, 1fr) / minmax(0, 1fr);
-        height: 560px;
-      }
       .frame {
         display: flex;
         overflow: clip;

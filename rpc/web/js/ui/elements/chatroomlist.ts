@@ -8,7 +8,7 @@ import { showPending } from "../widgets/pending.ts";
 import { filterProperty, type RoomFilter } from "../rooms/filter.ts";
 import { fireOpen } from "../rooms/roomlist.ts";
 import { session } from "../core/session.ts";
-import { theme } from "../core/theme.ts";
+import { fillParent, theme } from "../core/theme.ts";
 
 /**
  * ChatRoomList is the element <chat-room-list>, which shows and finds the
@@ -31,13 +31,9 @@ export class ChatRoomList extends PublicElement {
 
   static styles = [
     theme,
+    fillParent,
     noticeStyles,
     css`
-      :host {
-        display: grid;
-        grid-template: minmax(0, 1fr) / minmax(0, 1fr);
-        height: 560px;
-      }
       .frame {
         display: flex;
         overflow: clip;
