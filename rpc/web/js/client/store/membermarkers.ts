@@ -1,11 +1,11 @@
 import type { Client } from "../api/client.ts";
-import { maxSignalMembers } from "./mirroredroom.ts";
+import { maxSignalMembers, parseThreadKey } from "./mirroredroom.ts";
 import type { RoomStore } from "./roomstore.ts";
 import { reloadDelay, type TaskQueue } from "./tasks.ts";
 
 /**
  * MemberMarkers keeps MirroredRoom.readMarkers current: the read markers of the
- * other members of watched rooms.
+ * other members of watched rooms and threads.
  */
 export class MemberMarkers {
   #client: Client;
@@ -21,22 +21,25 @@ export class MemberMarkers {
   }
 
   /**
-   * reload reads the markers of some rooms. It waits for reloadDelay, so that
-   * the program can load the messages first.
+   * reload reads the markers of some rooms, and of their watched threads. It
+   * waits for reloadDelay, so that the program can load the messages first.
    */
   reload(keys: string[]) {
-    for (const key of keys) setTimeout(() => this.#tasks.run(() => this.#load(key)), reloadDelay);
+    const threads = this.#store.watched.filter((key) => keys.includes(parseThreadKey(key)?.roomId ?? ""));
+    for (const key of new Set([...keys, ...threads]))
+      setTimeout(() => this.#tasks.run(() => this.#load(key)), reloadDelay);
   }
 
-  async #load(roomId: string) {
-    const room = this.#store.get(roomId)?.room;
-    if (!room || room.threadRoot || !this.#store.watched.includes(roomId)) return;
+  async #load(key: string) {
+    // A thread has no ID before its first reply.
+    const roomId = this.#store.get(key)?.room.id;
+    if (!roomId || !this.#store.watched.includes(key)) return;
 
     const list = () => this.#client.rooms.listMembers({ roomId, pageSize: maxSignalMembers });
-    const page = room.members <= maxSignalMembers ? await this.#tasks.retryOptional(list) : undefined;
+    const page = this.#store.isLarge(key) ? undefined : await this.#tasks.retryOptional(list);
 
     const others = page?.members.filter(({ name }) => name && name !== this.#store.user && !this.#isBlocked(name));
-    this.#store.publish(roomId, { readMarkers: new Map(others?.map((m) => [m.name, m.readSeq])) });
+    this.#store.publish(key, { readMarkers: new Map(others?.map((m) => [m.name, m.readSeq])) });
   }
 
   /** move moves the marker of a member forward, if that marker is loaded. */

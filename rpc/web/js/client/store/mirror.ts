@@ -25,12 +25,16 @@ import { ProfileCache, type Profile } from "./profiles.ts";
 import { RoomEvents } from "./roomevents.ts";
 import { RoomLoader, type FirstPage } from "./roomloader.ts";
 import { RoomStore } from "./roomstore.ts";
+import { SavedMessages } from "./saved.ts";
 import { TaskQueue } from "./tasks.ts";
 import { TypingTracker } from "./typing.ts";
 import { windowSize } from "./window.ts";
 
 /** The milliseconds between two reads of a thread that nothing reports on. */
 const pollInterval = 5000;
+
+/** The milliseconds between two reads of a watched room that is archived. */
+const archivePollInterval = 30_000;
 
 /** The milliseconds between two reads of a growing message without events. */
 const openPollInterval = 1000;
@@ -124,6 +128,7 @@ export class Mirror {
   #messages: MessageLoader;
   #rooms: RoomLoader;
   #roomEvents: RoomEvents;
+  #saved: SavedMessages;
 
   /**
    * The constructor starts to load the rooms, and subscribes to the events of
@@ -153,10 +158,12 @@ export class Mirror {
       onRoom: (room) => this.#rooms.setRoom(room, false),
       onChange: (done) => {
         if (done) this.refresh(done.roomId);
+        if (done?.kind === "save") this.#saved.set(done, !done.remove);
         this.#store.notify();
       },
     });
     this.#store = new RoomStore(o.user, this.#outbox, (messages) => this.addProfiles(messages), o.collapsesRuns);
+    this.#saved = new SavedMessages(client, this.#tasks, () => this.#store.notify());
     this.#pacer = new Pacer((key) => this.isLarge(key), signal);
 
     this.#ownMarkers = new OwnMarkers(client, this.#store, this.#pacer, this.#transport.visibility, signal);
@@ -404,7 +411,8 @@ export class Mirror {
    * reads such a thread again when a reply is added or deleted. Edits and
    * reactions in the thread appear only then, or after {@link refresh}. If
    * its root has expired or is hidden, the mirror reads it every 5 seconds. An
-   * archived room has no events either, until a new message makes it active.
+   * archived room has no events either, until a new message makes it active, so
+   * the mirror reads it twice a minute.
    * In both, the mirror reads a message that is being streamed once a second.
    * In a large room, all these reads follow {@link pace}. A new reply does not
    * wait for them, because the event of its root message carries it.
@@ -436,7 +444,18 @@ export class Mirror {
     };
     setTimeout(pollOpen, openPollInterval);
 
+    // A deletion does not make an archived room active.
+    const pollArchived = () => {
+      if (this.get(key)?.room.archived && !this.#transport.visibility.isHidden) this.refresh(key);
+    };
+    const archivePoll = setInterval(pollArchived, archivePollInterval);
+    const stopPoll = () => clearInterval(archivePoll);
+    if (this.#closed.signal.aborted) stopPoll();
+    this.#closed.signal.addEventListener("abort", stopPoll);
+
     return () => {
+      stopPoll();
+      this.#closed.signal.removeEventListener("abort", stopPoll);
       if (isWatching) this.#store.watched.splice(this.#store.watched.indexOf(key), 1);
       isWatching = false;
       void this.#ownMarkers.send(this.get(key)?.room.id ?? "");
@@ -553,6 +572,24 @@ export class Mirror {
     return this.#changes.preview(room);
   }
 
+  /**
+   * isSaved reports whether the user has saved a message, including the waiting
+   * {@link changes}. The first call makes the mirror load the saved messages in
+   * the background, and the result is false until then.
+   */
+  isSaved(m: { roomId: string; seq: bigint }): boolean {
+    return this.#saved.has(m, this.changes);
+  }
+
+  /**
+   * requestSaved prepares for {@link isSaved}.
+   *
+   * @internal
+   */
+  requestSaved() {
+    this.#saved.request();
+  }
+
   /** dismiss removes a change that has failed from {@link changes}. */
   dismiss(change: PendingChange) {
     this.#changes.dismiss(change);
@@ -565,7 +602,9 @@ export class Mirror {
    * {@link change}, but its promise rejects if the change fails.
    */
   async updateSettings(key: string, settings: Partial<NotificationSettings>): Promise<void> {
-    const { result } = this.#addChange({ kind: "settings", roomId: this.#store.require(key).room.id, settings });
+    // The mirror may lack the room, for example because it is archived.
+    const roomId = parseThreadKey(key) ? this.#store.require(key).room.id : key;
+    const { result } = this.#addChange({ kind: "settings", roomId, settings });
     if (await result) return;
 
     const failed = this.changes.find((c) => c.result === result);
@@ -686,6 +725,12 @@ export class Mirror {
         return this.#memberMarkers.reload(this.#store.watched);
       case "blocksChanged":
         return this.#readFirstPage().then((page) => this.#loadAll(page));
+      case "savedChanged":
+        return this.#saved.expire();
+      case "memberChanged":
+        // The list omits the messages that the user cannot read.
+        if (kind.value.member?.name === this.user) this.#saved.expire();
+        return this.#roomEvents.apply(event);
       default:
         return this.#roomEvents.apply(event);
     }
@@ -746,6 +791,7 @@ export class Mirror {
     this.blocked = blocked?.users ?? [];
     this.#rooms.setFirstPage(page, threads);
     this.#rooms.reloadRoots();
+    this.#saved.expire();
 
     if (this.state === "loading") {
       if (this.#connection !== "lost") this.error = undefined;

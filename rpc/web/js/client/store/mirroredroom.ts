@@ -82,7 +82,8 @@ export interface MirroredRoom {
    * The value is 0 if the marker is hidden.
    *
    * The markers are current only while the program watches the room with
-   * Mirror.watch. Threads and rooms of more than 100 members have no markers.
+   * Mirror.watch. Rooms of more than 100 members and their threads have no
+   * markers. In a thread, only the markers of followers move.
    */
   readonly readMarkers: ReadonlyMap<string, bigint>;
 }

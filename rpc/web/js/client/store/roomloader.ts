@@ -283,6 +283,7 @@ export class RoomLoader {
     if (room.threadRoot) {
       const r = this.#store.get(key);
       if (r && !r.root) await this.#loadRoots(room.threadRoot.roomId, [r]);
+      if (withMessages) this.#memberMarkers.reload([key]);
       return;
     }
 

@@ -16,7 +16,7 @@ import { loadExtras } from "../core/lazy.ts";
 import { formatDayAndTime, t } from "../core/locale.ts";
 import { isPushOn } from "../core/push.ts";
 import { separator, type MenuItem, type MenuItems } from "../widgets/menu.ts";
-import { session } from "../core/session.ts";
+import { operation, session } from "../core/session.ts";
 
 const { ALL, MENTIONS, NONE } = NotificationLevel;
 const hour = 3600_000; // ms
@@ -61,7 +61,9 @@ export function notificationItems(from: Element, room: Room): MenuItems {
   });
   const markUnread = () => {
     navigate(from, { key: "" });
-    return update({ markedUnread: true });
+    const marked = update({ markedUnread: true });
+    // Nobody would notice the mark in the archive.
+    return room.archived ? operation().rooms.archiveRoom({ roomId: room.id, restore: true }) : marked;
   };
 
   const device = deviceItem();

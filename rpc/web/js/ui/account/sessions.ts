@@ -1,5 +1,6 @@
 import { timestampDate, type Session } from "chat-client";
 import { css, html, nothing } from "lit";
+import { repeat } from "lit/directives/repeat.js";
 import { ask } from "../widgets/dialog.ts";
 import { ChatElement, define } from "../core/element.ts";
 import { explain } from "../core/errors.ts";
@@ -8,6 +9,9 @@ import { formatDayAndTime, t } from "../core/locale.ts";
 import { openPanel } from "../widgets/panel.ts";
 import { isolate } from "../core/person.ts";
 import { operation, session } from "../core/session.ts";
+
+/** No event reports a login or a logout, so the list is read at this interval. */
+const pollMs = 5000;
 
 /** showSessions lists the sessions of the user in the panel. */
 export const showSessions = (from: Element) =>
@@ -49,13 +53,25 @@ class Sessions extends ChatElement {
     }
   `;
 
+  #pollTimer?: ReturnType<typeof setInterval>;
+  #loads = 0; // that are running
+
   connectedCallback() {
     super.connectedCallback();
     void this.#load();
+    this.#pollTimer = setInterval(() => {
+      if (!document.hidden && !this.#loads && !this.error) void this.#load();
+    }, pollMs);
+  }
+
+  disconnectedCallback() {
+    super.disconnectedCallback();
+    clearInterval(this.#pollTimer);
   }
 
   /** #load reads the sessions, after a change if there is one. */
   async #load(change?: Promise<unknown>) {
+    this.#loads++;
     try {
       await change;
       const { sessions } = await session.client.accounts.listSessions({});
@@ -64,10 +80,15 @@ class Sessions extends ChatElement {
     } catch (err) {
       this.error = explain(err);
     }
+    this.#loads--;
   }
 
   protected render() {
-    return html`<ul>${this.sessions?.map((s) => this.#renderSession(s))}</ul>
+    return html`<ul>${repeat(
+      this.sessions ?? [],
+      (s) => s.id,
+      (s) => this.#renderSession(s),
+    )}</ul>
       ${
         this.error
           ? html`<p class="error" role="alert">${this.error}</p>

@@ -1,7 +1,7 @@
 import { isFollowed, type MirroredRoom } from "chat-client";
 import { css, html, nothing } from "lit";
 import { repeat } from "lit/directives/repeat.js";
-import { actionStyles, composerOf } from "../message/actions.ts";
+import { actionStyles, composerOf, offers } from "../message/actions.ts";
 import { announce } from "../message/announcer.ts";
 import { answerStyles, isOpen } from "../message/answer.ts";
 import { hasAttention } from "../core/attention.ts";
@@ -25,6 +25,7 @@ import { Scroller, type Margin } from "./scroller.ts";
 import { session } from "../core/session.ts";
 import { Sight } from "./sight.ts";
 import { limitTabStops } from "./tabstops.ts";
+import { WayBack, type Origin } from "./wayback.ts";
 
 /** Further messages are loaded this many pixels before an end of the list. */
 const loadDistance = 800;
@@ -130,7 +131,7 @@ const styles = css`
     font-size: 0.8em;
     text-align: end;
   }
-  chat-timeline > .newest {
+  chat-timeline > :is(.newest, .way-back) {
     position: absolute;
     inset: auto 0 10px;
     z-index: 2;
@@ -145,8 +146,17 @@ const styles = css`
     box-shadow: 0 1px 6px #0003;
     font-size: 0.87em;
   }
-  chat-timeline > .newest:not(.primary) {
+  chat-timeline > :is(.newest, .way-back):not(.primary) {
     background: var(--raised);
+  }
+  chat-timeline > .way-back.down:has(+ :not([hidden])) {
+    bottom: 56px;
+  }
+  chat-timeline > .way-back:not(.down) {
+    inset: 10px 0 auto;
+  }
+  chat-timeline > .way-back:not(.down) svg {
+    rotate: 180deg;
   }
 `;
 
@@ -178,8 +188,12 @@ export class Timeline extends ChatElement {
   /** The move to another place that waits for its messages. */
   #move?: { seq?: bigint };
 
-  /** Whether a jump has left out unread messages. */
+  /** Whether a jump has left out unread messages. The marker then stays. */
   #hasSkipped = false;
+  #wayBack = new WayBack();
+
+  /** Where the button for the way back leads: to an origin, or to the marker. */
+  #backTo?: "up" | "down" | "unread";
   #isOpening = true;
   #distance: "none" | "short" | "long" = "none"; // from the end
   #hadFocus = false; // before the update
@@ -242,10 +256,10 @@ export class Timeline extends ChatElement {
     else this.#positions.delete(this.key);
   }
 
-  #findPosition(): Position | undefined {
+  #findPosition(evenAtEnd = false): Position | undefined {
     const { isAtEnd, visible, margins } = this.#scroller;
     const row = visible.find(isMessage);
-    if (isAtEnd || !row) return;
+    if ((isAtEnd && !evenAtEnd) || !row) return;
 
     return { seq: seqOf(row), margin: margins.get(row)!, lastSeq: this.#before?.room.lastSeq ?? 0n };
   }
@@ -253,9 +267,10 @@ export class Timeline extends ChatElement {
   /** jump shows a message, and gives it the focus. */
   async jump(seq: bigint) {
     await this.updateComplete;
-    leaders.set(this.key, this);
-    this.#hasSkipped = seq > (this.#room?.room.readSeq ?? seq);
-    const row = await this.#moveTo(seq, "center");
+    const origin = this.#findOrigin(seq);
+    if (origin) this.#wayBack.add(origin);
+
+    const row = await this.#skipTo(seq, "center");
     if (!row || row !== this.#findRow(seq)) return;
 
     row.focus({ preventScroll: true });
@@ -264,9 +279,52 @@ export class Timeline extends ChatElement {
     row.onanimationend = () => row.classList.remove("found");
   }
 
-  /** showNewest goes to the end. hasSent removes the line for new messages. */
+  /** #findOrigin returns the reader's place, unless the target is in view. */
+  #findOrigin(target: bigint): Origin | undefined {
+    const position = !this.#move && this.#scroller && this.#findPosition(true);
+    if (!position) return;
+
+    const rows = this.#scroller.visible.filter(isMessage);
+    const last = seqOf(rows.at(-1)!);
+    if (position.seq <= target && target <= last) return;
+
+    const focused = rows.find((row) => row.matches(":focus-within"));
+    return {
+      ...position,
+      far: target < position.seq ? last : position.seq,
+      focused: focused && seqOf(focused),
+      wasAtEnd: this.#scroller.isAtEnd,
+    };
+  }
+
+  /** #goBack returns to the origin of the last jump, or else to the marker. */
+  async #goBack() {
+    const origin = this.#backTo === "unread" ? undefined : this.#wayBack.next;
+    this.querySelector<HTMLElement>(".scroll")!.focus({ preventScroll: true });
+
+    const moving = this.#skipTo(origin?.seq ?? this.#room!.room.readSeq + 1n, origin?.margin);
+    if (!(await moving) && !this.#room?.current) return;
+
+    this.#wayBack.remove(origin);
+    if (origin?.focused) this.#findRow(origin.focused)?.focus({ preventScroll: true });
+  }
+
+  /** #skipTo is #moveTo for a move that marks nothing in between as read. */
+  #skipTo(seq: bigint, margin?: Margin) {
+    leaders.set(this.key, this);
+    this.#hasSkipped = true; // until #look finds no unread message above the view
+    return this.#moveTo(seq, margin);
+  }
+
+  /**
+   * showNewest goes to the end, which is how a reader dismisses the unread
+   * messages. hasSent removes the line for new messages.
+   */
   showNewest(hasSent = false) {
     if (hasSent) this.#firstUnread = 0n;
+    leaders.set(this.key, this);
+    this.#hasSkipped = false;
+    this.#wayBack.clear();
     this.#backlog.end();
     void this.#moveTo();
   }
@@ -341,6 +399,7 @@ export class Timeline extends ChatElement {
     if (!r || r === this.#before) return;
     this.#before = r;
     this.#announceNews(r);
+    this.#keepPlace(r);
 
     const { unread, readSeq, lastSeq } = r.room;
     if (before && lastSeq > before.lastSeq) this.#pictures.noteNews();
@@ -367,6 +426,20 @@ export class Timeline extends ChatElement {
     // The list follows messages that nobody can see only until the first of
     // them reaches the top. The reader continues there.
     if (isAtEnd && !this.#move) void this.#moveTo(first);
+  }
+
+  /**
+   * The mirror drops its window when the user's access changes, and a block or
+   * the retention can remove all messages in view. The list would then show
+   * some later messages, and mark the others as read. So it returns.
+   */
+  #keepPlace({ messages }: MirroredRoom) {
+    if (this.#move || !this.#scroller || !this.#leads) return;
+
+    const position = this.#findPosition();
+    const isLost = (row: HTMLElement) => row.isConnected && !messages.some((m) => covers(m, seqOf(row)));
+    if (position && this.#scroller.visible.filter(isMessage).every(isLost))
+      void this.#skipTo(position.seq, position.margin);
   }
 
   /** #open returns to the reader's last position, unless there is news. */
@@ -413,6 +486,8 @@ export class Timeline extends ChatElement {
           ${r.current && !this.#isOpening ? renderReceipt(r) : this.#renderEdge()}
         </div>
       </div>
+      <button type="button" class="way-back button ${this.#backTo}" part="way-back" ?hidden=${!this.#backTo}
+        @click=${this.#goBack}>${icon("down")}${t(this.#backTo === "unread" ? "firstUnread" : "jumpBack")}</button>
       <button type="button" class="newest button ${hasNews ? "primary" : ""}" part="newest"
         ?hidden=${!hasNews && this.#distance !== "long"} @click=${this.#goToEnd}>${icon("down")}${
           hasNews ? t("unreadCount", { count: unread, number: formatUnread(unread) }) : t("newestMessages")
@@ -457,9 +532,12 @@ export class Timeline extends ChatElement {
     const below = view.scrollHeight - view.clientHeight - view.scrollTop;
     const distanceIfAway = r.current && below < view.clientHeight ? "short" : "long";
     const distance = this.#scroller.isAtEnd ? "none" : distanceIfAway;
+    this.#noticeSkip(r);
+    const backTo = this.#findWayBack(r);
     // An update within the callback of an observer would be reported as a loop.
-    if (distance !== this.#distance) session.notify();
+    if (distance !== this.#distance || backTo !== this.#backTo) session.notify();
     this.#distance = distance;
+    this.#backTo = backTo;
     this.#markRead(r);
     this.#pictures.check();
 
@@ -503,6 +581,29 @@ export class Timeline extends ChatElement {
     return (leaders.get(this.key) ?? this) === this;
   }
 
+  /** #noticeSkip ends a skip when no unread message is left above the view. */
+  #noticeSkip(r: MirroredRoom) {
+    const first = this.#scroller.visible.find(isMessage);
+    if (!first) return;
+
+    // The jump of another timeline skips messages in this one, too.
+    const leader = leaders.get(this.key) ?? this;
+    const wasMoved = leader !== this && (leader.#hasSkipped || !this.#scroller.isAtEnd);
+    this.#hasSkipped = (this.#hasSkipped || wasMoved) && hasUnreadBefore(r, seqOf(first));
+  }
+
+  #findWayBack({ room }: MirroredRoom) {
+    const rows = this.#scroller.visible.filter(isMessage);
+    if (!rows.length) return;
+    this.#wayBack.notice(seqOf(rows[0]), seqOf(rows.at(-1)!));
+
+    // The other button leads to the end.
+    const origin = this.#wayBack.next;
+    const isEnd = origin?.wasAtEnd && origin.lastSeq === room.lastSeq;
+    if (origin && !isEnd) return origin.seq < seqOf(rows[0]) ? "up" : "down";
+    return this.#hasSkipped ? "unread" : undefined;
+  }
+
   /** #markRead moves the marker to the last message whose end the user sees. */
   #markRead({ room }: MirroredRoom) {
     clearTimeout(this.#lookTimer);
@@ -510,18 +611,8 @@ export class Timeline extends ChatElement {
     this.#lookTimer = setTimeout(() => this.#scroller.check(), lookInterval);
     if (!hasAttention()) return;
 
-    const { visible, isAtEnd } = this.#scroller;
-    const rows = visible.filter(isMessage);
-    const last = rows.findLast((row) => this.#sight.sees(row));
-    if (!last) return;
-
-    const next = room.readSeq + 1n;
-    const isPastUnread = seqOf(rows[0]) > next && rows[0] !== this.#findRow(next);
-    if (!isPastUnread) this.#hasSkipped = false;
-    // The jump of another timeline skips messages in this one, too.
-    if (!this.#leads && isPastUnread) this.#hasSkipped = true;
-    const seesEnd = isAtEnd && last === rows.at(-1);
-    if (seesEnd || !this.#hasSkipped) session.mirror.markRead(this.key, seqOf(last));
+    const last = this.#scroller.visible.findLast((row) => isMessage(row) && this.#sight.sees(row));
+    if (last && !this.#hasSkipped) session.mirror.markRead(this.key, seqOf(last));
   }
 
   async #load(method: "loadEarlier" | "loadLater") {
@@ -544,6 +635,9 @@ export class Timeline extends ChatElement {
 
   /** #activate gives the buttons to the row with the pointer or the focus. */
   #activate(e: PointerEvent) {
+    // The menu of a message has to know whether the message is saved.
+    if (offers(this, "save")) session.mirror.requestSaved();
+
     // A card is not a descendant of its row.
     const path = e.composedPath() as HTMLElement[];
     const id = path[path.indexOf(e.currentTarget as HTMLElement) - 1]?.dataset.id;
@@ -623,6 +717,13 @@ const findMenuRow = (path: Element[]) =>
   path.find((e) => e.matches(".rows > .row:not(.root, .pending, .deleted)")) as HTMLElement | undefined;
 const seqOf = (row: HTMLElement) => BigInt(row.dataset.id!);
 
+/** hasUnreadBefore also counts on unread messages that are not loaded. */
+function hasUnreadBefore({ room, messages, complete }: MirroredRoom, seq: bigint): boolean {
+  if (!room.unread) return false;
+  const lacksFirst = !complete && messages[0]?.seq > room.readSeq + 1n;
+  return lacksFirst || messages.some((m) => m.seq > room.readSeq && m.seq < seq && !m.deleteTime);
+}
+
 /** renderBeginning describes a room above its first message. */
 function renderBeginning(from: Node, { key, room, root, messages, outgoing }: MirroredRoom) {
   if (room.threadRoot) return root ? nothing : html`<p class="edge">${t("noThreadRoot")}</p>`;
@@ -647,12 +748,12 @@ function renderBeginning(from: Node, { key, room, root, messages, outgoing }: Mi
  * the user's own. The line always has the same height, so that the list does not
  * move.
  */
-function renderReceipt({ room, last, outgoing, readMarkers }: MirroredRoom) {
+function renderReceipt({ key, room, last, outgoing, readMarkers }: MirroredRoom) {
   const isOwn = last?.sender === session.user && !last.deleteTime && !outgoing.length;
   const readers = isOwn ? [...readMarkers].filter(([, seq]) => seq >= last.seq).map(([user]) => user) : [];
 
   let text = isOwn ? t("sent") : "";
-  if (readers.length) text = isDirect(room) ? t("read") : t("readBy", { names: listNames(readers) });
+  if (readers.length) text = isDirect(parentRoom(key) ?? room) ? t("read") : t("readBy", { names: listNames(readers) });
   const all = readers.map(nameText).join("\n");
   return html`<p class="receipt ellipsis" part="read-marker" title=${all}>${text}</p>`;
 }

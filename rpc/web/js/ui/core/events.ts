@@ -16,6 +16,25 @@ export function sharedRoomOf({ kind }: ChatEvent): string {
   }
 }
 
+/**
+ * changesAccess reports whether an event may change what the user can read. Call
+ * it in a listener of the mirror, which has the old rules of a room until then.
+ */
+export function changesAccess(mirror: Mirror, { kind }: ChatEvent): boolean {
+  switch (kind.case) {
+    case "blocksChanged":
+      return true;
+    case "memberChanged":
+      return kind.value.member?.name === mirror.user;
+    case "roomChanged": {
+      const { id, deleteTime, rules } = kind.value.room!;
+      return !!deleteTime || !rules?.hideHistory !== !mirror.get(id)?.room.rules?.hideHistory;
+    }
+    default:
+      return false;
+  }
+}
+
 /** The milliseconds for which the page rests after it has drawn a large room. */
 const restTime = 100;
 

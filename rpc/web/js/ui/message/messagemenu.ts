@@ -106,7 +106,10 @@ export function openMessageMenu(anchor: HTMLElement, m: Message, key: string) {
         label: t(m.pinTime ? "unpin" : "pin"),
         run: () => mirror.change({ kind: "pin", roomId, seq, remove: !!m.pinTime }),
       },
-    save: { label: t("saveMessage"), run: () => mirror.change({ kind: "save", roomId, seq }), done: t("saved") },
+    save:
+      offers(row, "save") && mirror.isSaved(m)
+        ? { label: t("savedRemove"), run: () => mirror.change({ kind: "save", roomId, seq, remove: true }) }
+        : { label: t("saveMessage"), run: () => mirror.change({ kind: "save", roomId, seq }), done: t("saved") },
     hide: { label: t("hideMessage"), run: () => confirmDelete(root, m, t("hideQuestion"), "hide") },
   });
   const dangerous = select({

@@ -1,4 +1,4 @@
-import { MessageFilter, toRoom, type Event as ChatEvent, type Message } from "chat-client";
+import { MessageFilter, toRoom, type Change, type Event as ChatEvent, type Message } from "chat-client";
 import { html } from "lit";
 import { define } from "../core/element.ts";
 import { iconButton } from "../core/icons.ts";
@@ -45,6 +45,7 @@ class Collection extends ResultList {
 
   protected isOutdatedBy(kind: ChatEvent["kind"]) {
     if (super.isOutdatedBy(kind)) return true;
+    if (kind.case === "savedChanged") return this.kind === "saved";
 
     let m: Message | undefined;
     if (kind.case === "message") m = kind.value;
@@ -52,8 +53,21 @@ class Collection extends ResultList {
     if (m?.roomId !== this.roomId) return false;
 
     const files = withoutLinkPreview(m.attachments).length;
-    const belongs = { pinned: m.pinTime, files, mentions: m.mentions.includes(session.user) };
+    const belongs = { pinned: m.pinTime, files, mentions: m.mentionsEveryone || m.mentions.includes(session.user) };
     return this.kind !== "saved" && !!belongs[this.kind];
+  }
+
+  protected isChangedBy(change: Change) {
+    return this.#isOwnKind(change) || super.isChangedBy(change);
+  }
+
+  protected removes(change: Change) {
+    return (this.#isOwnKind(change) && "remove" in change && !!change.remove) || super.removes(change);
+  }
+
+  /** #isOwnKind reports whether a change adds to this list or removes from it. */
+  #isOwnKind({ kind }: Change) {
+    return (kind === "save" && this.kind === "saved") || (kind === "pin" && this.kind === "pinned");
   }
 
   protected withChanged(results: Result[], changed: Message) {
@@ -65,9 +79,8 @@ class Collection extends ResultList {
     return changed.pinTime && !isOnLaterPage ? [...newer, { message: changed }, ...older] : [...newer, ...older];
   }
 
-  async #unsave({ roomId, seq }: Message) {
-    await session.mirror.change({ kind: "save", roomId, seq, remove: true });
-    await this.pages.refresh();
+  #unsave({ roomId, seq }: Message) {
+    void session.mirror.change({ kind: "save", roomId, seq, remove: true });
   }
 
   protected render() {

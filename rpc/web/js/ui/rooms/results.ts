@@ -1,8 +1,11 @@
 import {
+  MemberRole,
   threadKey,
   timestampDate,
+  type Change,
   type Event as ChatEvent,
   type Message,
+  type PendingChange,
   type Room,
   type TextRange,
 } from "chat-client";
@@ -127,17 +130,98 @@ export abstract class ResultList extends ChatElement {
   protected readonly pages: Pages<Result> = new Pages(
     this,
     (kind) => this.isOutdatedBy(kind),
-    (results, kind) => (kind.case === "messageChanged" ? this.withChanged(results, kind.value.message!) : results),
+    (results, kind) =>
+      kind.case === "messageChanged"
+        ? this.withChanged(results, kind.value.message!)
+        : results.filter(({ message }) => !this.#isLostBy(message, kind)),
   );
 
   /** The rooms and threads that the mirror lacks, such as archived ones. */
   #otherRooms = new Map<string, Room | undefined>();
 
-  /** A message must leave the list when the user can no longer read it. */
+  /** The results of the user's changes for which the list waits. */
+  #awaited = new WeakSet<Promise<boolean>>();
+  #unsubscribe?: () => void;
+
+  connectedCallback() {
+    super.connectedCallback();
+    this.#unsubscribe = session.mirror.subscribe(() => this.#awaitChanges());
+    this.#awaitChanges();
+  }
+
+  disconnectedCallback() {
+    super.disconnectedCallback();
+    this.#unsubscribe?.();
+  }
+
+  /** The user's own changes do not always have events, as in an archived room. */
+  #awaitChanges() {
+    for (const { change, result } of session.mirror.changes) {
+      if (this.#awaited.has(result) || change.kind === "withdraw") continue;
+
+      this.#awaited.add(result);
+      void result.then((isDone) => {
+        if (!isDone || !this.isChangedBy(change)) return;
+        this.pages.items = this.pages.items.filter(({ message }) => !this.#isRemovedBy(message, change));
+        this.pages.expire();
+      });
+    }
+  }
+
+  /** isChangedBy reports whether a change of the user may affect the list. */
+  protected isChangedBy(change: Change): boolean {
+    return this.pages.items.some(({ message }) => this.#isRemovedBy(message, change));
+  }
+
+  /** removes reports whether a change takes its message out of the list. */
+  protected removes({ kind }: Change): boolean {
+    return kind === "delete" || kind === "hide";
+  }
+
+  #isRemovedBy(m: Message, change: PendingChange["change"]): boolean {
+    return "seq" in change && change.seq === m.seq && change.roomId === m.roomId && this.removes(change);
+  }
+
+  /** The results without those that a waiting change removes. */
+  get #shown(): Result[] {
+    const waiting = session.mirror.changes.filter(({ error }) => !error);
+    return this.pages.items.filter(({ message }) => !waiting.some(({ change }) => this.#isRemovedBy(message, change)));
+  }
+
+  /** isOutdatedBy reports whether an event may have changed a listed message. */
   protected isOutdatedBy(kind: ChatEvent["kind"]): boolean {
-    if (kind.case !== "messageChanged") return kind.case === "messagesHidden" || kind.case === "blocksChanged";
-    const { roomId, seq } = kind.value.message!;
-    return this.pages.items.some(({ message }) => message.roomId === roomId && message.seq === seq);
+    return this.pages.items.some(({ message: m }) => {
+      if (kind.case === "messageChanged") {
+        // A thread that the user does not follow has only the events of its root.
+        const { roomId, seq, threadId } = kind.value.message!;
+        return m.roomId === threadId || (m.roomId === roomId && m.seq === seq);
+      }
+
+      // A departure may be the only sign of a deleted account.
+      const mayLoseName = kind.case === "memberChanged" && kind.value.member?.name === m.sender;
+      return mayLoseName || this.#isLostBy(m, kind);
+    });
+  }
+
+  /** #isLostBy reports whether an event says that a message is unreadable. */
+  #isLostBy(m: Message, kind: ChatEvent["kind"]): boolean {
+    const isIn = (roomId: string) => m.roomId === roomId || this.#findRoom(m.roomId)?.threadRoot?.roomId === roomId;
+    switch (kind.case) {
+      case "messagesHidden":
+        return kind.value.roomId === m.roomId && kind.value.seqs.includes(m.seq);
+      case "blocksChanged":
+        return session.mirror.blocked.includes(m.sender);
+      case "memberChanged": {
+        const { roomId, member } = kind.value;
+        return member?.name === session.user && member.role < MemberRole.READER && isIn(roomId);
+      }
+      case "roomChanged": {
+        const { id, deleteTime, firstSeq } = kind.value.room!;
+        return deleteTime ? isIn(id) : id === m.roomId && m.seq < firstSeq;
+      }
+      default:
+        return false;
+    }
   }
 
   /** withChanged returns the results after the change of a message. */
@@ -175,7 +259,7 @@ export abstract class ResultList extends ChatElement {
     };
 
     const keyOf = ({ message }: Result) => `${message.roomId} ${message.seq}`;
-    return html`<ul class="results">${repeat(this.pages.items, keyOf, renderResult)}</ul>`;
+    return html`<ul class="results">${repeat(this.#shown, keyOf, renderResult)}</ul>`;
   }
 
   /** With the key of a thread, the conversation needs no call to find it. */

@@ -1,8 +1,8 @@
-import type { Event as ChatEvent } from "chat-client";
+import { retryable, type Event as ChatEvent } from "chat-client";
 import { css, html, nothing, type ReactiveController } from "lit";
 import type { ChatElement } from "../core/element.ts";
 import { explain } from "../core/errors.ts";
-import { sharedRoomOf } from "../core/events.ts";
+import { changesAccess, sharedRoomOf } from "../core/events.ts";
 import { icon, type Icon } from "../core/icons.ts";
 import { t } from "../core/locale.ts";
 import { renderAvatar, renderName } from "../core/person.ts";
@@ -24,6 +24,12 @@ const typingPauseMs = 250;
 const refreshPauseMs = 500;
 
 /**
+ * Some changes have no event, such as those in an archived room or in a thread
+ * that the user does not follow. So an open list is read again at this interval.
+ */
+const pollMs = 30_000;
+
+/**
  * Pages loads the list of a panel page by page, and draws what follows the
  * items: the progress, an error, the empty state, or a button for more.
  */
@@ -35,14 +41,16 @@ export class Pages<T> implements ReactiveController {
   #read?: ReadPage<T>;
   #running?: AbortController;
   #timer?: ReturnType<typeof setTimeout>;
+  #pollTimer?: ReturnType<typeof setInterval>;
   #unsubscribe?: () => void;
   readonly #host: ChatElement;
   readonly #isOutdatedBy;
   readonly #patch;
 
   /**
-   * After an event for which isOutdatedBy is true, the list is read again. In a
-   * large room that can take a while, so patch returns the items until then.
+   * The list is read again after an event for which isOutdatedBy is true, and
+   * after a change of the user's access. In a large room that can take a while,
+   * so patch returns the items until then.
    */
   constructor(
     host: ChatElement,
@@ -56,19 +64,39 @@ export class Pages<T> implements ReactiveController {
   }
 
   hostConnected() {
-    this.#unsubscribe = session.mirror.subscribe((event) => {
-      if (!event || !this.#isOutdatedBy(event.kind)) return;
+    const { mirror } = session;
+    let { rollbacks } = mirror;
+    this.#unsubscribe = mirror.subscribe((event) => {
+      if (event) this.#follow(event);
+      if (rollbacks === mirror.rollbacks) return;
 
-      this.items = this.#patch(this.items, event.kind);
-      session.mirror.pace(sharedRoomOf(event), this, () => {
-        if (!this.#timer && this.#host.isConnected) this.#refreshSoon();
-      });
+      // After a restore, the numbers of the items may name other messages.
+      rollbacks = mirror.rollbacks;
+      this.items = [];
+      this.start(this.#read);
     });
+    this.#pollTimer = setInterval(() => {
+      if (!document.hidden && this.#state === "loaded") this.expire();
+    }, pollMs);
     void this.refresh(); // the page may have moved the element
+  }
+
+  #follow(event: ChatEvent) {
+    const isUrgent = changesAccess(session.mirror, event);
+    if (!isUrgent && !this.#isOutdatedBy(event.kind)) return;
+
+    this.items = this.#patch(this.items, event.kind);
+    session.mirror.pace(isUrgent ? "" : sharedRoomOf(event), this, () => this.expire());
+  }
+
+  /** expire makes the list refresh itself in a moment. */
+  expire() {
+    if (!this.#timer && this.#host.isConnected) this.#refreshSoon();
   }
 
   hostDisconnected() {
     this.#unsubscribe?.();
+    clearInterval(this.#pollTimer);
     this.#running?.abort();
     clearTimeout(this.#timer);
     this.#timer = undefined;
@@ -126,7 +154,7 @@ export class Pages<T> implements ReactiveController {
 
   /**
    * #load reads at least count items from a token on. A quiet load changes the
-   * list only once, and only if it succeeds.
+   * list only once, and keeps it while the cluster cannot be reached.
    */
   async #load(token: string, count: number, isQuiet = false) {
     this.#running?.abort();
@@ -160,7 +188,8 @@ export class Pages<T> implements ReactiveController {
       this.#state = "loaded";
     } catch (err) {
       if (signal.aborted) return;
-      if (!isQuiet) {
+      // A rejection says that the user may no longer read the old items.
+      if (!isQuiet || !retryable(err)) {
         show();
         this.#state = "failed";
         this.#error = err;
