@@ -21,9 +21,20 @@ MIN_TIMEOUT, MAX_TIMEOUT = 2, 30  # for the response of one node
 MAX_SILENCE = 7  # an idle stream has a heartbeat every five seconds
 MIN_BACKOFF, MAX_BACKOFF = 0.25, 5  # unless the node asks for more
 
+# A call is retried after these reasons; see examples/docs/reference/errors.md.
 TEMPORARY_REASONS = {
-    "NO_LEADER", "DRAINING", "CLOSED", "NODE_REMOVED", "FAULT", "UNKNOWN_OUTCOME",
-    "OVERLOADED", "RATE_LIMITED", "SLOW_DOWN",
+    "CLOSED",
+    "DIVERGED",
+    "DRAINING",
+    "FAULT",
+    "NODE_REMOVED",
+    "NO_LEADER",
+    "NO_TOKEN",
+    "OVERLOADED",
+    "RATE_LIMITED",
+    "SLOW_DOWN",
+    "STREAM_EXPIRED",
+    "UNKNOWN_OUTCOME",
 }
 
 log = logging.getLogger("chat")

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -13,6 +12,7 @@ import (
 	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/internal/base/grpcerr"
 	"example.com/chat/rpc/chatpb"
+	"example.com/chat/rpc/internal/methodkind"
 	"example.com/chat/rpc/internal/requester"
 	"example.com/chat/rpc/internal/retry"
 )
@@ -42,10 +42,11 @@ func tryNodes[A any](ctx context.Context, c *Client, req proto.Message,
 		return zero, grpcerr.Invalid("request", "is %d bytes long, which exceeds all documented limits", size)
 	}
 
-	r := retries{client: c, req: req, callerCtx: ctx, ctx: ctx, start: time.Now(), token: c.tokenFor(ctx)}
+	kind := methodkind.OfRequest(req)
+	r := retries{client: c, req: req, kind: kind, callerCtx: ctx, ctx: ctx, start: time.Now(), token: c.tokenFor(ctx)}
 	defer r.releaseDeadline()
 
-	for !c.drops(req) {
+	for !c.drops(kind) {
 		a, err := r.beginAttempt(size)
 		if err != nil {
 			return zero, chaterr.WithContext(ctx, err)
@@ -76,6 +77,7 @@ func tryNodes[A any](ctx context.Context, c *Client, req proto.Message,
 type retries struct {
 	client *Client
 	req    proto.Message
+	kind   methodkind.Kind // the policy learns nothing from the duration of a long call
 	token  *sessionToken
 
 	// ctx is callerCtx with the time limit of the whole call, which counts from
@@ -129,10 +131,10 @@ func (r *retries) beginAttempt(size int) (attempt, error) {
 func (r *retries) recordSuccess(a attempt) {
 	endpoints := &r.client.endpoints
 	took := time.Since(a.start)
-	if !takesLong(r.req) {
+	if !r.kind.IsLong() {
 		endpoints.policy.RecordResponse(took)
 	}
-	endpoints.policy.RecordSuccess(func() bool { return !isRead(r.req) && !isSignal(r.req) })
+	endpoints.policy.RecordSuccess(r.kind.IsStored)
 	endpoints.markWorking(a.conn)
 
 	// The cluster is fast, so the nodes that have not responded are down.
@@ -205,12 +207,12 @@ func (r *retries) recordFailure(f failedAttempt, class errorClass) {
 	if r.lastErr == nil || r.ctx.Err() == nil {
 		r.lastErr = f.err
 	}
-	if class == outcomeUnknown && f.maybeReceived && !isRead(r.req) {
+	if class == outcomeUnknown && f.maybeReceived && !r.kind.IsRead() {
 		r.maybeDone = true
 	}
 
 	took := time.Since(f.start)
-	if !takesLong(r.req) {
+	if !r.kind.IsLong() {
 		learnFromFailure(&r.client.endpoints.policy, f.err, f.timedOut, took)
 	}
 
@@ -248,7 +250,7 @@ func (r *retries) handleRejection(f failedAttempt) error {
 	// A clock has changed, so learn the time for the next call. This call gets no
 	// new ID, because a delayed attempt could still succeed.
 	hasWrongTime := errors.Is(f.err, chaterr.ErrOperationFromFuture) || errors.Is(f.err, chaterr.ErrOperationTooOld)
-	if hasWrongTime && !isRead(r.req) {
+	if hasWrongTime && !r.kind.IsRead() {
 		_, _ = c.Status(r.ctx)
 	}
 
@@ -281,8 +283,7 @@ func (r *retries) waitForBucket(f failedAttempt) bool {
 // It returns false immediately for other errors, and if ctx would end during
 // the wait.
 func waitForRate(ctx context.Context, err error) bool {
-	isTooEarly := errors.Is(err, chaterr.ErrSlowDown) || errors.Is(err, chaterr.ErrRateLimited)
-	if !isTooEarly || requester.HasUserLimits(ctx) {
+	if !grpcerr.TooEarly.Matches(err) || requester.HasUserLimits(ctx) {
 		return false
 	}
 
@@ -378,33 +379,9 @@ func (r *retries) giveUpError(lastErr error) error {
 	}
 }
 
-// readVerbs matches the names of the requests that change nothing.
-var readVerbs = regexp.MustCompile(`^(Get|BatchGet|List|Search|Find|Read|Export|Download|Diagnose)[A-Z]`)
-
-// isRead reports whether a request is known to have no effect. The lack of an
-// operation ID does not show that: Login has none, and ends a session.
-func isRead(req proto.Message) bool {
-	return readVerbs.MatchString(string(proto.MessageName(req).Name()))
-}
-
-// longVerbs matches the names of the requests for takesLong.
-var longVerbs = regexp.MustCompile(`^(Search|Export|Import|Upload|Download|Diagnose)[A-Z]`)
-
-// takesLong reports whether a call can take long in any cluster. The policy
-// learns nothing from such a call.
-func takesLong(req proto.Message) bool {
-	_, isSend := req.(*chatpb.SendRequest) // for speed
-	return !isSend && longVerbs.MatchString(string(proto.MessageName(req).Name()))
-}
-
 // drops reports whether the client drops a request instead of sending it.
-func (c *Client) drops(req proto.Message) bool {
-	return isSignal(req) && c.endpoints.policy.IsSlow() && c.ctx.Err() == nil
-}
-
-func isSignal(req proto.Message) bool {
-	_, ok := req.(*chatpb.SendSignalRequest)
-	return ok
+func (c *Client) drops(kind methodkind.Kind) bool {
+	return kind.IsSignal() && c.endpoints.policy.IsSlow() && c.ctx.Err() == nil
 }
 
 // needsSession reports whether a request acts as the user of its token. The

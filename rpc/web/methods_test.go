@@ -371,6 +371,7 @@ func TestHandler_Mistakes(t *testing.T) {
 		}
 		calls := []call{
 			{"GET", "raftchat.v1.AccountService/Login", "", "", 405, "call this method with POST, the header Content-Type: application/json and a JSON object"},
+			{"GET", "raftchat.v1.ClusterService/GetStatus?connect=v1&encoding=json&message=%7B%7D", "", "", 405, "call this method with POST"},
 			{"POST", "raftchat.v1.AccountService/Login", "application/x-www-form-urlencoded", "{}", 415, "application/json"},
 			{"POST", "raftchat.v1.AccountService/Login", "", "{}", 415, "application/json"},
 			{"POST", "raftchat.v1.AccountService/Login", "application/json", `{"name`, 400, "request cannot be decoded"},

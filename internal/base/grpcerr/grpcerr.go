@@ -3,7 +3,8 @@
 //
 // A status code alone does not identify an error. So each status also has a
 // reason, such as NO_LEADER, in a google.rpc.ErrorInfo, and the status of a
-// temporary error has a delay in a google.rpc.RetryInfo.
+// temporary error has a delay in a google.rpc.RetryInfo. The table in reasons.go
+// says what each reason means to all clients.
 package grpcerr
 
 import (
@@ -23,89 +24,9 @@ import (
 	"example.com/chat/internal/base/chaterr"
 )
 
-// Internal is the reason in the status for an unexpected error, which is one
-// that matches no error of package chaterr.
-const Internal = "INTERNAL"
-
-// HostRejected is the reason of a status with which the application has
-// rejected a call.
-const HostRejected = "HOST_REJECTED"
-
 // Domain is the domain of the google.rpc.ErrorInfo in each status that this
 // package creates.
 const Domain = "chat"
-
-// mapping describes the status for one error of package chaterr.
-type mapping struct {
-	sentinel   error
-	code       codes.Code
-	reason     string
-	retryDelay time.Duration // 0 for none, unless the error has its own
-}
-
-// mappings lists specific errors before general errors, because an error can
-// wrap several sentinels, and ToStatus uses the first that matches.
-var mappings = []mapping{
-	{chaterr.ErrUnknownOutcome, codes.DeadlineExceeded, "UNKNOWN_OUTCOME", 100 * time.Millisecond},
-	{chaterr.ErrNoToken, codes.Unavailable, "NO_TOKEN", 0},
-	{chaterr.ErrNoLeader, codes.Unavailable, "NO_LEADER", 100 * time.Millisecond},
-	{chaterr.ErrDraining, codes.Unavailable, "DRAINING", 100 * time.Millisecond},
-	{chaterr.ErrStreamExpired, codes.Unavailable, "STREAM_EXPIRED", 0},
-	{chaterr.ErrClosed, codes.Unavailable, "CLOSED", 100 * time.Millisecond},
-	{chaterr.ErrNodeRemoved, codes.FailedPrecondition, "NODE_REMOVED", 100 * time.Millisecond},
-	{chaterr.ErrOverloaded, codes.ResourceExhausted, "OVERLOADED", time.Second},
-	{chaterr.ErrBadCredentials, codes.Unauthenticated, "BAD_CREDENTIALS", 0},
-	{chaterr.ErrUnauthenticated, codes.Unauthenticated, "UNAUTHENTICATED", 0},
-	{chaterr.ErrLoginTooOld, codes.Unauthenticated, "LOGIN_TOO_OLD", 0},
-	{chaterr.ErrTLSRequired, codes.FailedPrecondition, "TLS_REQUIRED", 0},
-	{chaterr.ErrHostAccounts, codes.Unimplemented, "HOST_ACCOUNTS", 0},
-	{chaterr.ErrAccountDisabled, codes.PermissionDenied, "ACCOUNT_DISABLED", 0},
-	{chaterr.ErrRegistrationClosed, codes.PermissionDenied, "REGISTRATION_CLOSED", 0},
-	{chaterr.ErrNameTaken, codes.AlreadyExists, "NAME_TAKEN", 0},
-	{chaterr.ErrPasswordChanged, codes.Aborted, "PASSWORD_CHANGED", 0},
-	{chaterr.ErrNoSuchUser, codes.NotFound, "NO_SUCH_USER", 0},
-	{chaterr.ErrNoSuchRoom, codes.NotFound, "NO_SUCH_ROOM", 0},
-	{chaterr.ErrNoSuchMessage, codes.NotFound, "NO_SUCH_MESSAGE", 0},
-	{chaterr.ErrNoSuchReport, codes.NotFound, "NO_SUCH_REPORT", 0},
-	{chaterr.ErrNoSuchFile, codes.NotFound, "NO_SUCH_FILE", 0},
-	{chaterr.ErrNoBucket, codes.FailedPrecondition, "NO_BUCKET", 0},
-	{chaterr.ErrBucketUnavailable, codes.Unavailable, "BUCKET_UNAVAILABLE", time.Second},
-	{chaterr.ErrFileTooLarge, codes.InvalidArgument, "FILE_TOO_LARGE", 0},
-	{chaterr.ErrFileCorrupt, codes.DataLoss, "FILE_CORRUPT", 0},
-	{chaterr.ErrTransferStalled, codes.DeadlineExceeded, "TRANSFER_STALLED", 0},
-	{chaterr.ErrNotMember, codes.PermissionDenied, "NOT_MEMBER", 0},
-	{chaterr.ErrNotAllowed, codes.PermissionDenied, "NOT_ALLOWED", 0},
-	{chaterr.ErrNotAccepted, codes.PermissionDenied, "NOT_ACCEPTED", 0},
-	{chaterr.ErrTooLate, codes.FailedPrecondition, "TOO_LATE", 0},
-	{chaterr.ErrLegalHold, codes.FailedPrecondition, "LEGAL_HOLD", 0},
-	{chaterr.ErrRevisionChanged, codes.Aborted, "REVISION_CHANGED", 0},
-	{chaterr.ErrStreamEnded, codes.FailedPrecondition, "STREAM_ENDED", 0},
-	{chaterr.ErrSlowDown, codes.ResourceExhausted, "SLOW_DOWN", 0},
-	{chaterr.ErrRateLimited, codes.ResourceExhausted, "RATE_LIMITED", 0},
-	{chaterr.ErrDirectRoom, codes.FailedPrecondition, "DIRECT_ROOM", 0},
-	{chaterr.ErrLimit, codes.ResourceExhausted, "LIMIT", 0},
-	{chaterr.ErrQuotaExceeded, codes.ResourceExhausted, "QUOTA_EXCEEDED", 0},
-	{chaterr.ErrNoSpace, codes.ResourceExhausted, "NO_SPACE", 0},
-	{chaterr.ErrOperationMismatch, codes.AlreadyExists, "OPERATION_MISMATCH", 0},
-	{chaterr.ErrOperationTooOld, codes.FailedPrecondition, "OPERATION_TOO_OLD", 0},
-	{chaterr.ErrOperationFromFuture, codes.FailedPrecondition, "OPERATION_FROM_FUTURE", 0},
-	{chaterr.ErrBadCursor, codes.InvalidArgument, "BAD_CURSOR", 0},
-	{chaterr.ErrOtherCluster, codes.FailedPrecondition, "OTHER_CLUSTER", 0},
-	{chaterr.ErrUpgradeNeeded, codes.FailedPrecondition, "UPGRADE_NEEDED", 0},
-	{chaterr.ErrNodeIDTaken, codes.AlreadyExists, "NODE_ID_TAKEN", 0},
-	{chaterr.ErrDataDirInUse, codes.FailedPrecondition, "DATA_DIR_IN_USE", 0},
-	{chaterr.ErrBackupKey, codes.FailedPrecondition, "BACKUP_KEY", 0},
-	{chaterr.ErrQuorumAlive, codes.FailedPrecondition, "QUORUM_ALIVE", 0},
-	{chaterr.ErrNoSuchServer, codes.NotFound, "NO_SUCH_SERVER", 0},
-	{chaterr.ErrQuorumAtRisk, codes.FailedPrecondition, "QUORUM_AT_RISK", 0},
-	{chaterr.ErrPeerRejected, codes.PermissionDenied, "PEER_REJECTED", 0},
-	{chaterr.ErrQuarantined, codes.Internal, "QUARANTINED", 0},
-	{chaterr.ErrInvalid, codes.InvalidArgument, "INVALID", 0},
-	{chaterr.ErrFault, codes.Internal, "FAULT", 100 * time.Millisecond},
-	// The error of a node that has failed because of its divergence also wraps
-	// ErrFault, which matches first.
-	{chaterr.ErrDiverged, codes.Internal, "DIVERGED", 100 * time.Millisecond},
-}
 
 // ToStatus returns the status error that a node sends for err, or nil for nil:
 //
@@ -120,7 +41,7 @@ func ToStatus(err error) error {
 	}
 
 	for _, m := range mappings {
-		if errors.Is(err, m.sentinel) {
+		if m.matches(err) {
 			return m.newStatus(err)
 		}
 	}
@@ -172,32 +93,6 @@ func IsTemporary(code codes.Code) bool {
 	}
 }
 
-// ProvesNoEffect reports whether the error of a retry proves that the earlier
-// attempts of the call have had no effect either.
-//
-// Most rejections do: the cluster checks the operation ID before its rules, and
-// would have returned the stored result. But an error that concerns the caller,
-// the connection or the node arises before this check, and proves nothing. The
-// same holds for a room or a right that the caller has lost since, and for an
-// operation ID that the cluster has forgotten.
-func ProvesNoEffect(err error) bool {
-	switch Reason(err) {
-	case "", HostRejected, Internal, "UNKNOWN_OUTCOME":
-		return false
-	case "UNAUTHENTICATED", "LOGIN_TOO_OLD", "ACCOUNT_DISABLED", "RATE_LIMITED":
-		return false
-	case "OPERATION_TOO_OLD", "NO_SUCH_ROOM", "NOT_ALLOWED":
-		return false
-	case "TLS_REQUIRED", "PEER_REJECTED", "OTHER_CLUSTER":
-		return false
-	case "NO_LEADER", "DRAINING", "CLOSED", "NODE_REMOVED", "OVERLOADED", "FAULT", "DIVERGED",
-		"NO_SPACE", "UPGRADE_NEEDED", "BUCKET_UNAVAILABLE":
-		return false
-	default:
-		return true
-	}
-}
-
 // NameHostRejection adds the reason [HostRejected] to an error with which the
 // application has rejected a call. Without a reason, clients would take the
 // rejection for the error of a proxy, and would retry the call.
@@ -236,7 +131,7 @@ func FromStatus(err error) error {
 
 	reason := Reason(err)
 	for _, m := range mappings {
-		if m.reason == reason {
+		if m.reason == reason && m.sentinel != nil {
 			return &remoteError{sentinel: m.sentinel, status: s}
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -17,10 +18,30 @@ import (
 	"example.com/chat/internal/base/chaterr"
 )
 
+func withSentinels() []mapping {
+	return slices.DeleteFunc(slices.Clone(mappings), func(m mapping) bool { return m.sentinel == nil })
+}
+
+// An error after which clients try another node has not reached the log, and so
+// says nothing about earlier attempts.
+func TestProvesNoEffect(t *testing.T) {
+	for _, m := range mappings {
+		if m.class == NotDone || m.class == OutcomeUnknown || m.class == Overloaded {
+			assert.False(t, ProvesNoEffect(ToStatus(m.sentinel)), m.reason)
+		}
+	}
+
+	assert.True(t, ProvesNoEffect(ToStatus(chaterr.ErrNameTaken)))
+	assert.True(t, ProvesNoEffect(Failure{Reason: "OF_A_NEWER_NODE"}.Err()))
+	assert.False(t, ProvesNoEffect(ToStatus(errors.New("a bug"))))
+	assert.False(t, ProvesNoEffect(status.Error(codes.NotFound, "the page of a proxy")))
+	assert.False(t, ProvesNoEffect(nil))
+}
+
 // Each error is the same after it was sent once, and has the same status when
 // it is sent again.
 func TestMappings_BothWays(t *testing.T) {
-	for _, m := range mappings {
+	for _, m := range withSentinels() {
 		t.Run(m.reason, func(t *testing.T) {
 			sent := fmt.Errorf("open room 7: %w", m.sentinel)
 			wireErr := ToStatus(sent)
@@ -31,7 +52,7 @@ func TestMappings_BothWays(t *testing.T) {
 			if !errors.Is(received, m.sentinel) || received.Error() != sent.Error() {
 				t.Errorf("received %v, want %v", received, sent)
 			}
-			for _, other := range mappings {
+			for _, other := range withSentinels() {
 				if other.sentinel != m.sentinel && errors.Is(received, other.sentinel) {
 					t.Errorf("the received error is %v too", other.sentinel)
 				}
@@ -90,7 +111,7 @@ func TestMappings_Complete(t *testing.T) {
 	file, err := parser.ParseFile(token.NewFileSet(), "../chaterr/chaterr.go", nil, 0)
 	assert.NoError(t, err)
 	mapped := map[string]bool{}
-	for _, m := range mappings {
+	for _, m := range withSentinels() {
 		mapped[m.sentinel.Error()] = true
 	}
 	count := 0
@@ -106,7 +127,7 @@ func TestMappings_Complete(t *testing.T) {
 		}
 		return true
 	})
-	if count < len(mappings) {
-		t.Errorf("found %d errors in chaterr.go, but there are %d mappings", count, len(mappings))
+	if count < len(mapped) {
+		t.Errorf("found %d errors in chaterr.go, but there are %d mappings", count, len(mapped))
 	}
 }

@@ -81,7 +81,7 @@ func (s *Service) authorizeOperator(ctx context.Context, method string, _ any) (
 	}
 
 	ctx, err := s.authenticateCall(ctx, method)
-	if err == nil && methodAccess[method] != accessRead {
+	if err == nil && accessOf(method) != accessRead {
 		err = s.waitLinearizable(ctx)
 	}
 	if err != nil {

@@ -76,7 +76,7 @@ func (s *Service) requireHostKey(ctx context.Context) error {
 // process with a key. It waits for the newest state as authorizeOperator does.
 func (s *Service) authorizeHostKey(ctx context.Context, method string, _ any) (context.Context, error) {
 	err := s.requireHostKey(ctx)
-	if err == nil && methodAccess[method] != accessRead {
+	if err == nil && accessOf(method) != accessRead {
 		err = s.waitLinearizable(ctx)
 	}
 	if err != nil {

@@ -1,12 +1,20 @@
 package handler
 
+import (
+	"strings"
+
+	"example.com/chat/rpc/adminpb"
+	"example.com/chat/rpc/chatpb"
+	"example.com/chat/rpc/internal/methodkind"
+)
+
 // access says which callers a method accepts. Package state checks the
 // permissions inside a room when it applies a command.
 type access uint8
 
 const (
 	// accessSession admits users with a session.
-	accessSession access = iota //nolint:unused // It is the zero value of methodAccess.
+	accessSession access = iota
 
 	// accessRead is like accessSession for a method that changes nothing, and
 	// thus works without a leader.
@@ -27,40 +35,33 @@ const (
 	accessStatus
 )
 
-// methodAccess has the access of each method, by its full name. A method that
-// is not listed has accessSession.
-var methodAccess = map[string]access{
-	"/raftchat.v1.AccountService/Register":    accessPublic,
-	"/raftchat.v1.AccountService/Login":       accessPublic,
-	"/raftchat.v1.AccountService/CreateGuest": accessPublic,
-	"/raftchat.v1.ClusterService/GetStatus":   accessStatus,
-	"/raftchat.v1.ClusterService/GetSettings": accessStatus,
+// accessOf returns the access of a method, by its full name. The schema says
+// which methods of users store nothing. The reads of operators need a leader;
+// see authorizeOperator.
+func accessOf(method string) access {
+	if a, ok := specialAccess[method]; ok {
+		return a
+	}
+	if strings.HasPrefix(method, "/raftchat.v1.") && !methodkind.Of(method).IsStored() {
+		return accessRead
+	}
+	return accessSession
+}
 
-	"/raftchat.v1.AccountService/ChangePassword": accessRotate,
+// specialAccess has the methods whose access does not follow from their kind.
+var specialAccess = map[string]access{
+	chatpb.AccountService_Register_FullMethodName:    accessPublic,
+	chatpb.AccountService_Login_FullMethodName:       accessPublic,
+	chatpb.AccountService_CreateGuest_FullMethodName: accessPublic,
+	chatpb.ClusterService_GetStatus_FullMethodName:   accessStatus,
+	chatpb.ClusterService_GetSettings_FullMethodName: accessStatus,
 
-	"/raftchat.v1.AccountService/ListAccounts":        accessRead,
-	"/raftchat.v1.AccountService/GetOwnAccount":       accessRead,
-	"/raftchat.v1.AccountService/BatchGetAccounts":    accessRead,
-	"/raftchat.v1.AccountService/BatchGetPresences":   accessRead,
-	"/raftchat.v1.AccountService/ListBlockedAccounts": accessRead,
-	"/raftchat.v1.AccountService/ListSessions":        accessRead,
-	"/raftchat.v1.AccountService/ExportAccount":       accessRead,
-	"/raftchat.v1.RoomService/ListThreads":            accessRead,
-	"/raftchat.v1.RoomService/ListRooms":              accessRead,
-	"/raftchat.v1.RoomService/GetUnreadCount":         accessRead,
-	"/raftchat.v1.RoomService/SearchRooms":            accessRead,
-	"/raftchat.v1.RoomService/ListMembers":            accessRead,
-	"/raftchat.v1.RoomService/GetRoom":                accessRead,
-	"/raftchat.v1.MessageService/ListMessages":        accessRead,
-	"/raftchat.v1.MessageService/SearchMessages":      accessRead,
-	"/raftchat.v1.MessageService/BatchGetMessages":    accessRead,
-	"/raftchat.v1.MessageService/ListReactions":       accessRead,
-	"/raftchat.v1.MessageService/ListSavedMessages":   accessRead,
-	"/raftchat.v1.FileService/DownloadFile":           accessRead,
-	"/raftchat.v1.FileService/BatchGetFileURLs":       accessRead,
-	"/raftchat.v1.EventService/SendSignal":            accessRead,
+	chatpb.AccountService_ChangePassword_FullMethodName: accessRotate,
 
-	// These methods need no leader; see authorizeOperator.
-	"/raftchat.admin.v1.ClusterService/GetStatus": accessRead,
-	"/raftchat.admin.v1.ClusterService/Diagnose":  accessRead,
+	// The application can read as a disabled user, but cannot subscribe as one.
+	chatpb.EventService_Subscribe_FullMethodName: accessSession,
+
+	// Operators need these methods most when there is no leader.
+	adminpb.ClusterService_GetStatus_FullMethodName: accessRead,
+	adminpb.ClusterService_Diagnose_FullMethodName:  accessRead,
 }

@@ -93,7 +93,7 @@ func (s *Service) isFullUserCall(ctx context.Context, method string) (isFullUser
 // node has the state that the call asks for. It returns a context for
 // callerFromContext.
 func (s *Service) authenticateCall(ctx context.Context, method string) (context.Context, error) {
-	access := methodAccess[method]
+	access := accessOf(method)
 	switch access {
 	case accessStatus:
 		return ctx, nil

@@ -19,7 +19,7 @@ const expectedClusterKey = "chat-cluster"
 // status methods respond in any case, because they must work without a state.
 func (s *Service) checkExpectedCluster(ctx context.Context, method string) error {
 	values := metadata.ValueFromIncomingContext(ctx, expectedClusterKey)
-	if len(values) == 0 || methodAccess[method] == accessStatus {
+	if len(values) == 0 || accessOf(method) == accessStatus {
 		return nil
 	}
 

@@ -48,7 +48,7 @@ func (s *Service) admitCall(ctx context.Context, method string, req any) (contex
 	}
 
 	isRejected := s.servingContext(ctx).Err() != nil
-	if isRejected && methodAccess[method] == accessStatus {
+	if isRejected && accessOf(method) == accessStatus {
 		err = nil // see Reject
 	}
 	if err != nil {

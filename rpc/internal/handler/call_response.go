@@ -26,7 +26,7 @@ func (s *Service) countResponse(ctx context.Context, method string, m proto.Mess
 	}
 
 	err := s.responses.Count(ctx, callerFromContext(ctx).Account, m, size)
-	if err != nil && methodAccess[method] != accessRead {
+	if err != nil && accessOf(method) != accessRead {
 		// ErrOverloaded would tell the client that its change was not made.
 		return fmt.Errorf("%w: %s", chaterr.ErrUnknownOutcome, err.Error())
 	}

@@ -44,7 +44,7 @@ type secretCall struct {
 func secretCalls(t *testing.T) iter.Seq[secretCall] {
 	return func(yield func(secretCall) bool) {
 		for path, method := range schemaMethods(t) {
-			if method.Output().Fields().Len() == 0 || method.IsStreamingServer() || methodAccess[path] == accessPublic {
+			if method.Output().Fields().Len() == 0 || method.IsStreamingServer() || accessOf(path) == accessPublic {
 				continue
 			}
 

@@ -447,7 +447,7 @@ func (s *Service) wrapUnary(service string, desc grpc.MethodDesc, w wrappingRegi
 // startSpan begins the span of a unary call. The methods that clients poll for
 // the status have none.
 func startSpan(ctx context.Context, method string) (context.Context, tracing.Span) {
-	if !tracing.Enabled() || methodAccess[method] == accessStatus {
+	if !tracing.Enabled() || accessOf(method) == accessStatus {
 		return ctx, tracing.Span{}
 	}
 	if _, ok := httpcall.From[httpcall.SocketCall](ctx); ok {
@@ -610,7 +610,7 @@ func (s *singleRequestStream) RecvMsg(req any) error {
 // and must not crash.
 func (s *Service) handleCall(ctx context.Context, method string, handle func() error) (err error) {
 	s.closeConnIfStalled(ctx)
-	if methodAccess[method] != accessStatus {
+	if accessOf(method) != accessStatus {
 		gate := s.gateOf(ctx)
 		if err := gate.beginCall(); err != nil {
 			return s.toStatus(method, err)

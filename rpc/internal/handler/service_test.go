@@ -54,21 +54,24 @@ func schemaMethods(t *testing.T) map[string]protoreflect.MethodDescriptor {
 	return methods
 }
 
-// TestMethodAccess_Reads: methodAccess has no methods that do not exist, and no
-// method that reads is missing. Such a method has a unary request without an
-// operation ID.
-func TestMethodAccess_Reads(t *testing.T) {
-	methods := schemaMethods(t)
-	for name, m := range methods {
+// TestAccessOf: a user's unary call without an operation ID needs no leader. The
+// reads of operators need one, so that a former operator sees nothing.
+func TestAccessOf(t *testing.T) {
+	for name, m := range schemaMethods(t) {
+		_, isSpecial := specialAccess[name]
+		if isSpecial || m.IsStreamingClient() {
+			continue
+		}
+
 		changes := m.Input().Fields().ByName("operation_id") != nil
-		if _, ok := methodAccess[name]; !ok && !changes && !m.IsStreamingServer() && !m.IsStreamingClient() {
-			t.Errorf("%s is not in methodAccess", name)
+		if isRead := accessOf(name) == accessRead; isRead == changes {
+			t.Errorf("%s has the access %d", name, accessOf(name))
 		}
 	}
 
-	for name := range methodAccess {
-		if methods[name] == nil && !strings.HasPrefix(name, "/raftchat.admin.v1.ClusterService/") {
-			t.Errorf("%s is in methodAccess and not in the schema", name)
+	for _, name := range []string{"/raftchat.admin.v1.AdminService/ListReports", "/raftchat.admin.v1.HostService/ReadMessages"} {
+		if accessOf(name) != accessSession {
+			t.Errorf("%s would not wait for the newest state", name)
 		}
 	}
 }
@@ -93,8 +96,8 @@ func TestRegister_AllMethods(t *testing.T) {
 }
 
 // TestMethods_Rejected: all methods except five reject callers without a
-// session, before they have any effect. So does a method that is not in
-// methodAccess.
+// session, before they have any effect. So does a method that is not in the
+// schema.
 func TestMethods_Rejected(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newTestHost(t, zap.NewNop())
@@ -122,7 +125,7 @@ func TestMethods_Rejected(t *testing.T) {
 			t.Error("a rejected call proposed a command")
 		}
 		if _, err := h.authenticateCall(t.Context(), "/raftchat.v1.AccountService/New"); !errors.Is(err, chaterr.ErrUnauthenticated) {
-			t.Errorf("a method that is not in methodAccess: got %v", err)
+			t.Errorf("a method that is not in the schema: got %v", err)
 		}
 	})
 }

@@ -1,9 +1,11 @@
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
+import { createClient } from "@connectrpc/connect";
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { ErrorInfoSchema, RetryInfoSchema } from "../gen/google/rpc/error_details_pb.ts";
 import { SubscribeResponseSchema } from "../gen/raftchat/v1/event_pb.ts";
 import { SendRequestSchema } from "../gen/raftchat/v1/message_pb.ts";
+import { RoomService } from "../gen/raftchat/v1/room_pb.ts";
 import { atCheckpoint, Client, reason, toUser } from "../index.ts";
 
 const respond = (status, type, body) => () => new Response(body, { status, headers: { "Content-Type": type } });
@@ -49,6 +51,11 @@ const cases = [
     [reject("UNKNOWN_OUTCOME"), reject("UNAUTHENTICATED")],
     "UNKNOWN_OUTCOME: the outcome is unknown: the session has ended since the first attempt",
   ],
+  [
+    "rejection after an unknown outcome",
+    [reject("UNKNOWN_OUTCOME"), reject("NOT_MEMBER")],
+    "NOT_MEMBER: text of NOT_MEMBER",
+  ],
   ["proxy", [respond(502, "text/plain", "bad gateway"), sent], "sent"],
   ["page of a proxy", [page(200, "<!doctype html>"), page(404, "no route"), page(500, "oops"), sent], "sent"],
   ["short denial", [page(403, "reloading"), sent], "sent"],
@@ -80,6 +87,22 @@ describe("retries keep the operation ID", { concurrency: true }, () => {
       assert.match(ids[0], /^[0-9A-HJKMNP-TV-Z]{26}$/);
     });
   }
+});
+
+// The schema says which methods only read, whatever their names are.
+test("only the lost response of a change leaves its outcome unknown", async () => {
+  const call = (run) => {
+    const responses = [respond(502, "text/plain", "bad gateway"), reject("NOT_ALLOWED")];
+    const fetch = async () => responses.shift()();
+    return run(new Client({ endpoints: ["https://node.example"], fetch })).catch(reason);
+  };
+  const renamed = (method, name) => (chat) => {
+    const service = { ...method.parent, methods: [{ ...method, name, localName: "run" }] };
+    return createClient(service, chat.transport).run({});
+  };
+
+  assert.equal(await call(renamed(RoomService.method.getRoom, "DescribeRoom")), "NOT_ALLOWED");
+  assert.equal(await call(renamed(RoomService.method.createRoom, "FindOrCreateRoom")), "UNKNOWN_OUTCOME");
 });
 
 test("a subscription whose stream expires stays live, and with its node", async () => {

@@ -1,6 +1,7 @@
 import { Code, ConnectError } from "@connectrpc/connect";
 import { durationMs } from "@bufbuild/protobuf/wkt";
 import { steadyNow } from "./clock.ts";
+import { delayedReasons, reasonClasses, reasonsBeforeLog, transferReasons } from "./reasons.ts";
 import { ErrorInfoSchema, RetryInfoSchema } from "../../gen/google/rpc/error_details_pb.ts";
 
 /**
@@ -26,7 +27,7 @@ export class ChatError extends Error {
 
 /**
  * reason returns the stable name of an error's cause, such as "NO_SUCH_USER".
- * The schema lists the reasons of each method.
+ * examples/docs/reference/errors.md lists all reasons.
  *
  * If the application or a proxy has denied access, the result is the name of
  * the status code, such as "PERMISSION_DENIED". The result is "" for an error
@@ -50,8 +51,7 @@ export const errorMetadata = (err: unknown): Record<string, string> => (err inst
  */
 export const retryable = (err: unknown): boolean => {
   if (!(err instanceof ChatError)) return false;
-  const errorClass = reasonClasses[err.reason] ?? "rejected";
-  return errorClass !== "rejected" || transferReasons.includes(err.reason);
+  return err.reason in reasonClasses || transferReasons.includes(err.reason);
 };
 
 /**
@@ -65,34 +65,19 @@ export function isRejectedByApplication(err: unknown): boolean {
 }
 
 /**
- * A call can be rejected for these reasons before the cluster has looked up its
- * operation ID. So they do not prove that an earlier attempt had no effect.
+ * isBeforeLog reports whether a call can be rejected for a reason before the
+ * cluster has looked up its operation ID. Such a rejection does not prove that
+ * an earlier attempt had no effect. OTHER_CLUSTER does not count, because the
+ * transport continues such a call in the new cluster.
  */
-export const reasonsBeforeLog = [
-  "UNAUTHENTICATED",
-  "LOGIN_TOO_OLD",
-  "ACCOUNT_DISABLED",
-  "RATE_LIMITED",
-  "TLS_REQUIRED",
-  "NO_SPACE",
-  "UPGRADE_NEEDED",
-  "BUCKET_UNAVAILABLE",
-  "INTERNAL",
-  "OPERATION_TOO_OLD",
-  "NO_SUCH_ROOM",
-  "NOT_ALLOWED",
-];
+export const isBeforeLog = (name: string): boolean => name !== "OTHER_CLUSTER" && reasonsBeforeLog.includes(name);
 
 /** mayPrecedeLog reports whether a rejection says nothing about earlier attempts. */
-export const mayPrecedeLog = (err: unknown): boolean =>
-  reasonsBeforeLog.includes(reason(err)) || isRejectedByApplication(err);
+export const mayPrecedeLog = (err: unknown): boolean => isBeforeLog(reason(err)) || isRejectedByApplication(err);
 
 /** unknownOutcome returns the error of a call whose earlier attempt may have succeeded. */
 export const unknownOutcome = (err: ChatError, cause = err.message) =>
   new ChatError("UNKNOWN_OUTCOME", `the outcome is unknown: ${cause}`, err);
-
-/** The client does not keep retrying a transfer that has failed like this. */
-const transferReasons = ["BUCKET_UNAVAILABLE", "TRANSFER_STALLED"];
 
 /** ErrorClass says how the client proceeds after a failed attempt. */
 export type ErrorClass =
@@ -100,21 +85,6 @@ export type ErrorClass =
   | "notDone" // no effect; try another node
   | "outcomeUnknown" // may have taken effect; try another node
   | "overloaded"; // no effect; retry after a backoff
-
-const reasonClasses: Record<string, ErrorClass> = {
-  NO_LEADER: "notDone",
-  NO_TOKEN: "notDone",
-  DRAINING: "notDone",
-  STREAM_EXPIRED: "notDone",
-  NODE_REMOVED: "notDone",
-  CLOSED: "notDone",
-  FAULT: "notDone",
-  DIVERGED: "notDone",
-  UNKNOWN_OUTCOME: "outcomeUnknown",
-  OVERLOADED: "overloaded",
-};
-
-const delayedReasons = ["SLOW_DOWN", "RATE_LIMITED", "OVERLOADED"];
 
 /** Failure describes the error of one attempt. */
 export interface Failure {

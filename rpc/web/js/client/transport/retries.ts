@@ -1,8 +1,8 @@
 import { anySignal, throwIfAborted, untilAborted } from "../base/abort.ts";
 import {
   ChatError,
+  isBeforeLog,
   maxDeniedTime,
-  reasonsBeforeLog,
   retryable,
   Streak,
   toFailure,
@@ -304,7 +304,7 @@ export class Retries {
    * before it reached the log, the outcome remains unknown.
    */
   #rejectionError({ error: err, byChat }: Failure): ChatError {
-    const provesNoEffect = byChat && !reasonsBeforeLog.includes(err.reason);
+    const provesNoEffect = byChat && !isBeforeLog(err.reason);
     if (!this.#maybeDone || this.#call.isHarmless || provesNoEffect) return err;
 
     const hasEnded = byChat && err.reason === "UNAUTHENTICATED";

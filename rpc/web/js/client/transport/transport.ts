@@ -1,8 +1,9 @@
-import { create, toBinary } from "@bufbuild/protobuf";
+import { create, getOption, toBinary } from "@bufbuild/protobuf";
 import type { DescMessage, DescMethodUnary, MessageInitShape, MessageShape } from "@bufbuild/protobuf";
 import type { ContextValues, StreamResponse, Transport, UnaryResponse } from "@connectrpc/connect";
 import { createConnectTransport } from "@connectrpc/connect-web";
 import type { LoginResponse } from "../../gen/raftchat/v1/account_pb.ts";
+import { method_kind, MethodKind } from "../../gen/raftchat/v1/method_pb.ts";
 import {
   checkpointKey,
   hasMoved,
@@ -130,13 +131,14 @@ export class FailoverTransport implements Transport {
     const { request, size } = this.#createRequest(method.input, init, hasOperationId);
     if (this.exposed && hasCredentials(method, request)) throw tlsRequired(this.exposed);
 
+    const kind = getOption(method, method_kind);
     const call = {
       signal,
       timeoutMs,
       header,
-      ownTimeout: ownTimeout(method),
-      isSignal: method.name === "SendSignal",
-      changesState: !isRead(method),
+      ownTimeout: ownTimeout(method, kind),
+      isSignal: kind === MethodKind.SIGNAL,
+      changesState: kind !== MethodKind.READ && kind !== MethodKind.LONG_READ,
       isHarmless: ["Login", "CreateGuest"].includes(method.name) && !this.session.token,
       replacesSession: replacesSession(method),
     };
@@ -250,17 +252,10 @@ function post<I extends DescMessage, O extends DescMessage>(
  */
 const replacesSession = ({ name }: { name: string }) => name === "ChangePassword" || name === "Login";
 
-/**
- * isRead reports whether a method is known to have no effect. The lack of an
- * operation ID does not show that: Login has none, and ends a session.
- */
-const isRead = ({ name }: { name: string }) =>
-  /^(Get|BatchGet|List|Search|Find|Read|Export|Diagnose)(?![a-z])/.test(name);
-
-/** ownTimeout returns Call.ownTimeout for a method. */
-function ownTimeout({ name }: { name: string }): number | undefined {
+/** ownTimeout returns Call.ownTimeout for a method of a kind. */
+function ownTimeout({ name }: { name: string }, kind: MethodKind): number | undefined {
   if (name === "Diagnose") return diagnoseTimeout;
-  return /^(Search|Export|Import)/.test(name) ? minTimeout : undefined;
+  return kind === MethodKind.LONG_READ || kind === MethodKind.LONG_CHANGE ? minTimeout : undefined;
 }
 
 /** endsSession reports whether a request ends the session of the caller. */
