@@ -135,9 +135,6 @@ func (b *Batch) Commit() ([]Event, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := b.stampWords(); err != nil {
-		return nil, err
-	}
 
 	if err := b.state.shared.commit(b.pebbleBatch, b.state.cache, b.meta); err != nil {
 		return nil, fmt.Errorf("commit a batch of the state: %w", err)

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"slices"
 	"sort"
+	"strings"
 	"sync/atomic"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -43,7 +44,7 @@ const (
 // tables, which this package must not use.
 type WordRules interface {
 	// Version differs between rules that give a message different hashes. It is
-	// not empty.
+	// not empty, and contains no zero byte.
 	Version() string
 	// AppendHashes appends the hashes of a message. They may repeat.
 	AppendHashes(hashes []uint32, m *MessageRecord) []uint32
@@ -90,10 +91,6 @@ func (x Indexer) betweenCommits(write func() error) error {
 type wordIndex struct {
 	isDone atomic.Bool // no block has become pending since the start of the last round
 	next   []byte      // the pending key at which IndexWords continues; nil between rounds
-
-	// version is the WordRules.Version of the records, or empty if they cannot
-	// be trusted. IndexWords changes it only between commits.
-	version string
 }
 
 // touchBlocks notes the blocks whose messages a change writes or deletes.
@@ -157,36 +154,6 @@ func distinctBlocks(blocks []block) []block {
 		return cmp.Or(cmp.Compare(x.room, y.room), cmp.Compare(x.number, y.number))
 	})
 	return slices.Compact(blocks)
-}
-
-// wordsStamp returns the value of the version record after a log index.
-//
-// An older version of this package changes replies without deleting the records
-// of their reply block. It may run during a rollback, or pass on a snapshot. So
-// each batch confirms the records with its log index, which that version does
-// not do.
-func wordsStamp(version string, index uint64) []byte { return appendNumbers([]byte(version), index) }
-
-// stampWords confirms that the word records are still right after the batch.
-func (b *Batch) stampWords() error {
-	version := b.state.words.version
-	if version == "" {
-		return nil
-	}
-	return b.pebbleBatch.Set(wordsVersionKey(), wordsStamp(version, b.meta.Index), nil)
-}
-
-// readWordsVersion trusts the stored word records if the last batch has
-// confirmed them.
-func (s *State) readWordsVersion() error {
-	r := reader{store: s.db}
-	r.readValue(wordsVersionKey(), func(stamp []byte) error {
-		if version, ok := bytes.CutSuffix(stamp, wordsStamp("", s.meta.Index)); ok {
-			s.words.version = string(version)
-		}
-		return nil
-	})
-	return r.err
 }
 
 // IndexWords writes the word records of a few pending blocks, and reports
@@ -311,21 +278,20 @@ func (r *reader) hasValue(k []byte, want string) (equal bool) {
 // written last, so a crash repeats the work.
 func (s *State) adoptRules(x Indexer) (err error) {
 	version := x.Rules.Version()
-	if s.words.version == version {
-		return nil
+	r := reader{store: s.db, stopped: x.Stopped}
+	if r.wordsVersion() == version || r.err != nil {
+		return r.err
 	}
 
 	markPending := func(b block) error { // no batch writes an empty value
 		return x.betweenCommits(func() error { return s.db.Set(pendingWordsKey(b), nil, pebble.NoSync) })
 	}
 	if err := x.betweenCommits(func() error { // the scan below sees the blocks of all earlier marks
-		s.words.version = ""
 		return s.db.DeleteRange(kindPrefix(keyWords), kindEnd(keyWords), pebble.NoSync)
 	}); err != nil {
 		return err
 	}
 
-	r := reader{store: s.db, stopped: x.Stopped}
 	var room fsmpb.Room
 	r.scanPrefix(kindPrefix(keyRoom), func(k, value []byte) bool {
 		room.Reset()
@@ -344,16 +310,22 @@ func (s *State) adoptRules(x Indexer) (err error) {
 		return err
 	}
 
-	return x.betweenCommits(func() error {
-		s.words.version = version
-		return s.db.Set(wordsVersionKey(), wordsStamp(version, s.meta.Index), pebble.NoSync)
-	})
+	return x.betweenCommits(func() error { return s.db.Set(wordsVersionKey(), []byte(version), pebble.NoSync) })
 }
 
 // HasWords reports whether the word records of the view follow the given rules.
 // If not, [View.SkipBlocks] and [View.SkipThreads] must not be called.
-func (v *View) HasWords(rules WordRules) bool {
-	return v.hasValue(wordsVersionKey(), string(wordsStamp(rules.Version(), v.meta.Index)))
+func (v *View) HasWords(rules WordRules) bool { return v.wordsVersion() == rules.Version() }
+
+// wordsVersion returns the WordRules.Version of the word records, or "".
+// Releases up to feature level 2 append a log index, which begins with a zero
+// byte. Their records are right too, and need not be written again.
+func (r *reader) wordsVersion() (version string) {
+	r.readValue(wordsVersionKey(), func(value []byte) error {
+		version, _, _ = strings.Cut(string(value), "\x00")
+		return nil
+	})
+	return version
 }
 
 // SkipBlocks skips the blocks of a room in which no message has all hashes,

@@ -99,9 +99,6 @@ func Open(db *pebble.DB, maxLevel uint32) (_ *State, err error) {
 		names:            newNameCaches(),
 		importFilter:     importFilter{size: importFilterWords},
 	}
-	if err := s.readWordsVersion(); err != nil {
-		return nil, err
-	}
 	s.retentionLog.reset(meta.Index)
 	return s, s.readBackupWindow()
 }

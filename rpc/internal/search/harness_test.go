@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/sha256"
+	"encoding/binary"
 	"math"
 	"slices"
 	"sync"
@@ -123,19 +124,46 @@ func (s *testState) derivedRecords() map[string]string {
 	return records
 }
 
-// rollBack makes changes as a version that knows none of the derived records,
-// and then restarts.
-func (s *testState) rollBack(change func()) {
-	before := s.derivedRecords()
-	change()
-
-	for k := range s.derivedRecords() {
-		must.Do(s.db.Delete([]byte(k), pebble.NoSync))
+// rollBack makes changes as the release of feature level 2, and then restarts.
+// That release deletes stale records as we do. But it uses the records only if
+// the version record ends with the index of the last entry, and then keeps that
+// index current. Otherwise it replaces all records, if it has the time.
+func (s *testState) rollBack(hasTime bool, change func()) {
+	isTrusted := s.isTrustedByLevel2()
+	if !isTrusted && hasTime {
+		for k := range s.derivedRecords() {
+			must.Do(s.db.Delete([]byte(k), pebble.NoSync))
+		}
+		s.restart()
+		s.index(new(Rules))
+		isTrusted = true
 	}
-	for k, value := range before {
-		must.Do(s.db.Set([]byte(k), []byte(value), pebble.NoSync))
+
+	change()
+	if isTrusted {
+		key, _ := s.versionRecord()
+		must.Do(s.db.Set([]byte(key), s.stampOfLevel2(), pebble.NoSync))
 	}
 	s.restart()
+}
+
+func (s *testState) isTrustedByLevel2() bool {
+	_, value := s.versionRecord()
+	return value == string(s.stampOfLevel2())
+}
+
+func (s *testState) stampOfLevel2() []byte {
+	return binary.BigEndian.AppendUint64([]byte(new(Rules).Version()), s.state.Applied())
+}
+
+// versionRecord returns the only derived record whose key names no block.
+func (s *testState) versionRecord() (key, value string) {
+	for k, v := range s.derivedRecords() {
+		if len(k) == 2 {
+			return k, v
+		}
+	}
+	return "", ""
 }
 
 // index writes the word records of all pending blocks.

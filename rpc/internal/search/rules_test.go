@@ -101,6 +101,41 @@ func TestWords_EditWhileIndexing(t *testing.T) {
 	assert.True(t, s.search("absent").reads < state.BlockSize, "the block has got no records")
 }
 
+// TestWords_Level2: after an upgrade, searches use the records of the previous
+// release at once. No batch writes the version record, so after a rollback that
+// release finds an outdated index there, and does not use the records.
+func TestWords_Level2(t *testing.T) {
+	s := newTestState(t)
+	s.send(s.lobby, 4*state.BlockSize, "old")
+	expectRecords := func(when, word string) {
+		t.Helper()
+		assert.Equal(t, 1, len(s.search(word).found), when)
+		assert.True(t, s.search("absent").reads < 2*state.BlockSize, "%s, the search reads all blocks", when)
+	}
+
+	s.rollBack(true, func() { s.editFirst("first") })
+	assert.True(t, s.isTrustedByLevel2())
+	expectRecords("after the upgrade", "first")
+
+	_, before := s.versionRecord()
+	s.editFirst("second")
+	s.index(new(Rules))
+	_, after := s.versionRecord()
+	assert.Equal(t, before, after)
+	assert.False(t, s.isTrustedByLevel2())
+	expectRecords("after an edit", "second")
+
+	s.rollBack(false, func() { s.editFirst("third") })
+	expectRecords("after a short rollback", "third")
+
+	s.index(otherRules{})
+	s.restart()
+	s.index(new(Rules))
+	assert.False(t, s.isTrustedByLevel2())
+	s.rollBack(true, func() { s.editFirst("fourth") })
+	expectRecords("after a long rollback", "fourth")
+}
+
 // TestWords_Panic: rules that panic leave no snapshot open, and their block is
 // tried again.
 func TestWords_Panic(t *testing.T) {

@@ -178,7 +178,7 @@ func (c *randomChat) indexSome() {
 		c.restart()
 	case n < 17:
 		c.index(new(Rules))
-		c.rollBack(func() {
+		c.rollBack(c.IntN(2) == 0, func() {
 			for range 20 {
 				c.change()
 			}

@@ -42,8 +42,7 @@ func TestThreads_Skipped(t *testing.T) {
 	s.mustApply(state.Actor{}, &state.TrimRoom{Room: s.lobby, FirstSeq: 3*state.BlockSize + 1})
 	expectFewReads("after roots have expired")
 
-	s.rollBack(func() { s.createRoom("other") })
-	s.index(new(Rules))
+	s.rollBack(true, func() { s.createRoom("other") })
 	expectFewReads("after a second upgrade")
 }
 
@@ -79,7 +78,7 @@ func TestThreads_Changes(t *testing.T) {
 		"import": {1, func() { importReply(3, "parcel") }},
 		"edit":   {1, edit},
 		"edit during a rollback": {1, func() {
-			s.rollBack(edit)
+			s.rollBack(false, edit)
 			s.send(s.lobby, 1, "after the second upgrade")
 		}},
 		"append": {1, func() {
