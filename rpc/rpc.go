@@ -27,8 +27,8 @@ import (
 
 	"example.com/chat/fsm"
 	"example.com/chat/internal/base/chaterr"
-	"example.com/chat/internal/base/connlimit"
 	"example.com/chat/internal/base/metrics"
+	"example.com/chat/internal/base/overload"
 	"example.com/chat/internal/base/wait"
 	"example.com/chat/internal/peer"
 	"example.com/chat/internal/state"
@@ -74,7 +74,7 @@ type Options struct {
 	CheckAuthenticator func() error
 
 	// TestQueue is the field Queue of package testknobs.
-	TestQueue any
+	TestQueue overload.Queue
 
 	// Web configures the HTTP routes. The Server sets Register, Ready, Tunnel,
 	// Queue and HasHostKey. WebAdmin adds the services for operators.
@@ -142,9 +142,9 @@ func NewServer(o Options) *Server {
 		Logger:    o.Logger.Named("signals"),
 	})
 
-	queue, _ := o.TestQueue.(*connlimit.Queue)
+	queue := o.TestQueue
 	if queue == nil {
-		queue = connlimit.NewQueue(m.Replica)
+		queue = overload.NewQueue(m.Replica)
 	}
 	o.Web.Queue = queue
 

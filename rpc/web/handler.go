@@ -14,7 +14,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"strings"
 
@@ -23,8 +22,8 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/proto"
 
-	"example.com/chat/internal/base/connlimit"
 	"example.com/chat/internal/base/grpcerr"
+	"example.com/chat/internal/base/overload"
 	"example.com/chat/rpc/chatpb"
 	"example.com/chat/rpc/internal/guard"
 	"example.com/chat/rpc/internal/httpcall"
@@ -62,21 +61,14 @@ type Options struct {
 	StreamInterceptor grpc.StreamServerInterceptor
 
 	// Queue is the node's queue for an overload. nil means one of the handler's own.
-	Queue Queue
-}
-
-// Queue lists the methods of [connlimit.Queue] that this package uses. The type
-// itself would slow down the build of each application that mentions [Port].
-type Queue interface {
-	IsOverloaded() bool
-	Guard(net.Listener) net.Listener
+	Queue overload.Queue
 }
 
 // New returns the handler for all routes of a node. Its paths have no prefix;
 // see [Mount].
 func New(o Options) http.Handler {
 	if o.Queue == nil {
-		o.Queue = connlimit.NewQueue(nil)
+		o.Queue = overload.NewQueue(nil)
 	}
 
 	turns := newCodingQueue()

@@ -23,7 +23,7 @@ import (
 
 	"example.com/chat"
 	"example.com/chat/fsm/bucket/buckettest"
-	"example.com/chat/internal/base/connlimit"
+	"example.com/chat/internal/base/overload"
 	"example.com/chat/internal/base/testknobs"
 	"example.com/chat/internal/dev/simnet"
 	"example.com/chat/rpc/web"
@@ -36,7 +36,7 @@ type testOptions struct {
 	nodes      int                 // 1 if it is 0
 	chat       func(*chat.Options) // changes the options of a node; may be nil
 	web        chat.WebOptions
-	queue      *connlimit.Queue                // nil means that the node is not overloaded
+	queue      overload.Queue                  // nil means that the node is not overloaded
 	middleware func(http.Handler) http.Handler // around all routes; may be nil
 	timeout    time.Duration                   // ReadTimeout and WriteTimeout of the http.Server
 	newServer  func(http.Handler) *http.Server // nil means a server that has only these timeouts

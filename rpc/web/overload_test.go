@@ -22,6 +22,7 @@ import (
 	"example.com/chat"
 	"example.com/chat/internal/base/connlimit"
 	"example.com/chat/internal/base/limit"
+	"example.com/chat/internal/base/overload"
 	"example.com/chat/internal/dev/must"
 	"example.com/chat/rpc/chatpb"
 	"example.com/chat/rpc/client"
@@ -51,7 +52,7 @@ func (l tcpListener) Accept() (net.Conn, error) {
 // overloadedHost is a host whose calls need a turn in the queue.
 type overloadedHost struct {
 	*testHost
-	queue *connlimit.Queue
+	queue overload.Queue
 	turns atomic.Int64
 	delay atomic.Int64 // of the next turn
 }
@@ -60,7 +61,7 @@ type overloadedHost struct {
 // queue as on the port of Serve, and otherwise as on the application's server.
 func startOverloadedHost(t *testing.T, usesServe bool, o testOptions) *overloadedHost {
 	h := &overloadedHost{}
-	h.queue = connlimit.NewTestQueue(func() {
+	h.queue = overload.NewTestQueue(func() {
 		h.turns.Add(1)
 		time.Sleep(time.Duration(h.delay.Swap(0)))
 	})

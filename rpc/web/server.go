@@ -59,7 +59,7 @@ func Serve(ctx context.Context, l net.Listener, p Port) (err error) {
 	httpServer := newServer(p.newHandler())
 	httpServer.TLSConfig = p.TLS.Clone()
 	httpServer.ErrorLog = log.New(newErrorLog(p.Logger), "", 0)
-	forGRPC, forHTTP := split(p.Options.Queue.Guard(l))
+	forGRPC, forHTTP := split(connlimit.NewListener(l, connlimit.Connections(), p.Options.Queue))
 
 	var servers sync.WaitGroup
 	ended := make(chan error, 2)

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"example.com/chat/internal/base/connlimit"
+	"example.com/chat/internal/base/overload"
 	"example.com/chat/internal/dev/must"
 	"example.com/chat/rpc/internal/guard"
 )
@@ -39,7 +40,7 @@ func TestSplit_UserTimeout(t *testing.T) {
 // would end it behind a proxy whose client is slow.
 func TestUpgrade_UserTimeout(t *testing.T) {
 	l := reportingListener{must.Get(net.Listen("tcp", "127.0.0.1:0")), make(chan net.Conn, 1)}
-	forGRPC, forHTTP := split(connlimit.NewListener(l, connlimit.Connections(), connlimit.NewQueue(nil)))
+	forGRPC, forHTTP := split(connlimit.NewListener(l, connlimit.Connections(), overload.NewQueue(nil)))
 	sockets := make(chan *socketConn, 1)
 	server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		sockets <- upgrade(w, r, guard.SlowCalls{})

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"example.com/chat/internal/base/limit"
+	"example.com/chat/internal/base/overload"
 )
 
 const (
@@ -58,14 +59,14 @@ type handshakeQueue struct {
 	// the clients. An untrusted client can pose as a node, and then has only
 	// the share of one network in that queue.
 	clients, nodes *limit.FairQueue[netip.Prefix]
-	reads          *Queue
+	reads          overload.Queue
 	yield          func() // waits for one round of the scheduler
 
 	ctx  context.Context // ends with stop
 	stop func()
 }
 
-func newHandshakeQueue(processors int, reads *Queue) *handshakeQueue {
+func newHandshakeQueue(processors int, reads overload.Queue) *handshakeQueue {
 	ctx, cancel := context.WithCancel(context.Background())
 	return &handshakeQueue{
 		clients: limit.NewFairQueue[netip.Prefix](processors, processors, math.MaxInt),
@@ -198,7 +199,7 @@ func (h *handshake) waitTurn() error {
 func (h *handshake) waitForReads() {
 	ctx, cancel := context.WithTimeout(h.ctx, maxWaitForReads)
 	defer cancel()
-	h.turns.reads.waitRead(ctx, h.network)
+	h.turns.reads.WaitRead(ctx, h.network)
 }
 
 // postponeDeadlines adds the time since start to the deadlines of the

@@ -30,6 +30,7 @@ const helloRecord = "\x16\x03\x01\x00\x09123456789"
 // stormServer responds to each helloRecord after some work, within a deadline
 // as a TLS server does. It has one CPU for the handshakes of clients.
 type stormServer struct {
+	reads    *fakeQueue
 	t        *testing.T
 	net      *simnet.Net
 	listener net.Listener
@@ -39,7 +40,9 @@ type stormServer struct {
 
 func newStormServer(t *testing.T, delay, work time.Duration, serve func(*stormServer, net.Conn)) *stormServer {
 	s := &stormServer{t: t, net: simnet.New(delay), work: work}
-	reads := NewQueue(nil)
+	reads := newFakeQueue(0)
+	reads.isIdle.Store(true)
+	s.reads = reads
 	s.listener = listener{s.net.Listen("server"), limit.NewShares[netip.Prefix](math.MaxInt), reads, newHandshakeQueue(1, reads)}
 	var conns sync.WaitGroup
 	conns.Go(func() {
@@ -178,19 +181,16 @@ func TestHandshake_Yields(t *testing.T) {
 func TestHandshake_Overload(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStormServer(t, 0, 0, (*stormServer).answerHello)
-		turns := s.listener.(listener).turns
-		turns.probing = true // a probe that never returns
-		turns.yield = func() { time.Sleep(time.Minute) }
+		turns := s.reads
+		turns.turnTime = time.Minute
+		turns.isIdle.Store(false)
 
 		c := s.dial("10.0.0.1:1", helloRecord)
 		_, firstErr := c.Read(make([]byte, 1))
 		_, writeErr := c.Write([]byte{1})
 		time.Sleep(time.Second)
 
-		turns.mu.Lock()
-		turns.probeTime = time.Now().Add(time.Hour)
-		turns.overloadedUntil = time.Time{}
-		turns.mu.Unlock()
+		turns.isIdle.Store(true)
 
 		_, secondErr := c.Read(make([]byte, 1))
 		_ = c.SetReadDeadline(time.Now().Add(time.Second / 2)) // cannot fail

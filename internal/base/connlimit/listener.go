@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"example.com/chat/internal/base/limit"
+	"example.com/chat/internal/base/overload"
 	"example.com/chat/internal/base/wait"
 )
 
@@ -43,17 +44,14 @@ var Connections = sync.OnceValue(func() *limit.Shares[netip.Prefix] {
 // conns bounds their number, their TLS handshakes wait in a fair queue, their
 // reads wait in the queue reads while the CPUs are overloaded, and the memory
 // guard may close them. [ExemptConn] lifts these limits for one connection.
-func NewListener(l net.Listener, conns *limit.Shares[netip.Prefix], reads *Queue) net.Listener {
+func NewListener(l net.Listener, conns *limit.Shares[netip.Prefix], reads overload.Queue) net.Listener {
 	return listener{l, conns, reads, newHandshakeQueue(runtime.GOMAXPROCS(0), reads)}
 }
-
-// Guard is [NewListener] with this queue, and with the limit of [Connections].
-func (q *Queue) Guard(l net.Listener) net.Listener { return NewListener(l, Connections(), q) }
 
 type listener struct {
 	net.Listener
 	conns      *limit.Shares[netip.Prefix]
-	turns      *Queue
+	turns      overload.Queue
 	handshakes *handshakeQueue
 }
 
@@ -113,7 +111,7 @@ func findConn(local net.Addr) *countedConn {
 }
 
 // IsQueued reports whether the requests of the connection with a local address
-// wait in a [Queue] before they are read.
+// wait in a [overload.Queue] before they are read.
 func IsQueued(local net.Addr) bool { return findConn(local) != nil }
 
 // ReadDelay returns how long the newest data of the connection with a local
@@ -161,7 +159,7 @@ func Yield(local net.Addr) {
 type countedConn struct {
 	net.Conn
 	network      netip.Prefix
-	turns        *Queue
+	turns        overload.Queue
 	received     atomic.Int64 // bytes
 	stopCounting func()
 	uncounted    chan struct{} // closed by stopCounting
@@ -175,7 +173,7 @@ type countedConn struct {
 	handshake atomic.Pointer[handshake]
 }
 
-func newCountedConn(conn net.Conn, network netip.Prefix, turns *Queue, removeShare func()) *countedConn {
+func newCountedConn(conn net.Conn, network netip.Prefix, turns overload.Queue, removeShare func()) *countedConn {
 	c := &countedConn{Conn: conn, network: network, turns: turns, uncounted: make(chan struct{})}
 	key, isTCP := conn.LocalAddr().(*net.TCPAddr)
 	c.stopCounting = sync.OnceFunc(func() {
@@ -307,7 +305,7 @@ func (c *countedConn) Write(p []byte) (int, error) {
 
 func (c *countedConn) waitTurn() {
 	if !wait.IsClosed(c.uncounted) {
-		c.turns.waitRead(context.Background(), c.network)
+		c.turns.WaitRead(context.Background(), c.network)
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"example.com/chat/internal/base/memdisk"
+	"example.com/chat/internal/base/overload"
 )
 
 // Knobs is the value of chat.Options.Test. The zero value replaces nothing.
@@ -58,9 +59,8 @@ type Knobs struct {
 	SchedulerLatencies func() *metrics.Float64Histogram
 
 	// Queue replaces the queue in which requests wait while the CPUs are
-	// overloaded, which they never are in fake time. It is a *connlimit.Queue;
-	// naming that type would slow down the build of each application.
-	Queue any
+	// overloaded, which they never are in fake time.
+	Queue overload.Queue
 
 	// Crash makes Close stop the node without a drain, and lose the state since
 	// its last flush.

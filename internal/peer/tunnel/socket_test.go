@@ -30,6 +30,7 @@ import (
 	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/internal/base/connlimit"
 	"example.com/chat/internal/base/limit"
+	"example.com/chat/internal/base/overload"
 	"example.com/chat/internal/dev/simnet"
 	"example.com/chat/internal/peer/nodeinfo"
 )
@@ -362,7 +363,7 @@ func TestSocket_ExemptFromGuard(t *testing.T) {
 	defer b.Close()
 	defer a.Close()
 	server := httptest.NewUnstartedServer(b)
-	server.Listener = connlimit.NewListener(server.Listener, limit.NewShares[netip.Prefix](1), connlimit.NewQueue(nil))
+	server.Listener = connlimit.NewListener(server.Listener, limit.NewShares[netip.Prefix](1), overload.NewQueue(nil))
 	server.Start()
 	defer server.Close()
 

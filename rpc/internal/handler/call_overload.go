@@ -17,7 +17,7 @@ import (
 	"example.com/chat/rpc/internal/httpcall"
 )
 
-// While the CPUs are overloaded, requests wait in the queue of package connlimit:
+// While the CPUs are overloaded, requests wait in the queue of package overload:
 // on the port of Serve before the node reads them, and on the application's servers
 // in waitTurn. Work that is no longer of use by then would only prolong the
 // overload, so the node drops it.

@@ -40,10 +40,10 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"example.com/chat/internal/base/chaterr"
-	"example.com/chat/internal/base/connlimit"
 	"example.com/chat/internal/base/grpccodec"
 	"example.com/chat/internal/base/grpcerr"
 	"example.com/chat/internal/base/limit"
+	"example.com/chat/internal/base/overload"
 	"example.com/chat/internal/base/tracing"
 	"example.com/chat/internal/fanout"
 	"example.com/chat/internal/peer/nodeinfo"
@@ -143,7 +143,7 @@ type Options struct {
 
 	// Queue is where calls wait while the CPUs are overloaded. If it is nil, the
 	// service has a queue of its own.
-	Queue *connlimit.Queue
+	Queue overload.Queue
 
 	Policy
 
@@ -280,7 +280,7 @@ func New(o Options) *Service {
 		o.ObserveRequest = func(string, time.Duration) {}
 	}
 	if o.Queue == nil {
-		o.Queue = connlimit.NewQueue(nil)
+		o.Queue = overload.NewQueue(nil)
 	}
 	if o.Stall == nil {
 		o.Stall = func() error { return nil }

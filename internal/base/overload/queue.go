@@ -1,4 +1,11 @@
-package connlimit
+// Package overload keeps the requests of clients from delaying raft.
+//
+// Go has no priorities, so a heartbeat or a vote waits behind each goroutine
+// that is ready to run, and an overloaded cluster loses its leader and cannot
+// elect another one. So while the CPUs are overloaded, only a few requests begin
+// in each round of the scheduler, and the networks of the clients are served
+// round-robin. rpc/internal/guard/DESIGN.md describes the design.
+package overload
 
 import (
 	"context"
@@ -58,16 +65,32 @@ const (
 
 var errQueueFull = fmt.Errorf("%w: too many calls are waiting for a CPU of this node; retry later", chaterr.ErrOverloaded)
 
-// Queue keeps the requests of clients from delaying raft. Go has no priorities,
-// so a heartbeat or a vote waits behind each goroutine that is ready to run, and
-// an overloaded cluster loses its leader and cannot elect another one. So while
-// the CPUs are overloaded, only a few requests begin in each round of the
-// scheduler, and the networks of the clients are served round-robin.
+// Queue is where the requests of clients wait during an overload. A node has one
+// Queue, in which a request waits once: in WaitRead if its connection is from
+// package connlimit, and otherwise in WaitCall. A Queue is safe for concurrent
+// use.
 //
-// A node has one Queue, in which a request waits once: before it is read if its
-// connection is from [NewListener], and otherwise in [Queue.WaitCall]. A Queue is
-// safe for concurrent use.
-type Queue struct {
+// It is an interface, because a public type that leads to the generic types of
+// its implementation would slow down the build of each application.
+type Queue interface {
+	// IsOverloaded reports whether the scheduler was slow within overloadTime. It
+	// also starts the next measurement, if one is due.
+	IsOverloaded() bool
+
+	// WaitRead returns when a connection from a network may pass its data on, or
+	// when ctx is done.
+	WaitRead(ctx context.Context, from netip.Prefix)
+
+	// WaitCall returns when a call may begin. from is the client's network. port
+	// tells apart the connections of a proxy, and is otherwise 0.
+	//
+	// WaitCall returns the cause of ctx if that is done first. It returns
+	// [chaterr.ErrOverloaded] if the call has waited for 30 s, or if too many
+	// calls wait and this network and port have the most.
+	WaitCall(ctx context.Context, from netip.Prefix, port uint16) error
+}
+
+type queue struct {
 	turns   *limit.FairQueue[netip.Prefix]
 	calls   *limit.Shares[netip.AddrPort] // that are in WaitCall
 	free    *rate.Limiter                 // runs in CPU time; see cpuPerFreeCall
@@ -98,13 +121,15 @@ func (idleReplica) Backlog() int   { return 0 }
 func (idleReplica) Leader() string { return "self" }
 
 // NewQueue returns an empty queue. If replica is nil, only the CPUs count.
-func NewQueue(replica Replica) *Queue {
+func NewQueue(replica Replica) Queue { return newQueue(replica) }
+
+func newQueue(replica Replica) *queue {
 	if replica == nil {
 		replica = idleReplica{}
 	}
 
 	slots := 2 * runtime.GOMAXPROCS(0)
-	return &Queue{
+	return &queue{
 		turns:   limit.NewFairQueue[netip.Prefix](slots, slots, math.MaxInt),
 		calls:   limit.NewShares[netip.AddrPort](maxWaitingCalls),
 		free:    rate.NewLimiter(rate.Every(cpuPerFreeCall), maxFreeCalls),
@@ -116,21 +141,16 @@ func NewQueue(replica Replica) *Queue {
 
 // NewTestQueue returns a queue that is always overloaded, which the CPUs never
 // are in fake time. Each turn calls turn, which may sleep.
-func NewTestQueue(turn func()) *Queue {
-	q := NewQueue(nil)
+func NewTestQueue(turn func()) Queue {
+	q := newQueue(nil)
 	q.yield = turn
 	q.free.SetBurst(0)
 	q.probing = true // a probe that never returns means overload
 	return q
 }
 
-// WaitCall returns when a call may begin. from is the client's network. port
-// tells apart the connections of a proxy, and is otherwise 0.
-//
-// WaitCall returns the cause of ctx if that is done first. It returns
-// [chaterr.ErrOverloaded] if the call has waited for 30 s, or if too many calls
-// wait and this network and port have the most.
-func (q *Queue) WaitCall(ctx context.Context, from netip.Prefix, port uint16) error {
+// WaitCall implements [Queue].
+func (q *queue) WaitCall(ctx context.Context, from netip.Prefix, port uint16) error {
 	if !q.hasBacklog() && q.free.AllowN(time.Unix(0, 0).Add(q.cpuTime()), 1) {
 		return nil
 	}
@@ -147,23 +167,22 @@ func (q *Queue) WaitCall(ctx context.Context, from netip.Prefix, port uint16) er
 	defer remove()
 
 	// Without a leader, most calls fail at once and are retried, and the votes need
-	// the CPUs. waitRead has no such rule, because a voter may be connecting.
+	// the CPUs. WaitRead has no such rule, because a voter may be connecting.
 	return q.wait(ctx, from, func() bool { return q.hasBacklog() || q.replica.Leader() == "" })
 }
 
-// waitRead returns when a connection from a network may pass its data on, or when
-// ctx is done.
-func (q *Queue) waitRead(ctx context.Context, from netip.Prefix) {
+// WaitRead implements [Queue].
+func (q *queue) WaitRead(ctx context.Context, from netip.Prefix) {
 	_ = q.wait(ctx, from, q.hasBacklog) // fails only with ctx
 }
 
 // hasBacklog reports whether the node admits more commands than the cluster
 // applies. The followers, whose own work is cheap, would then bury the leader.
-func (q *Queue) hasBacklog() bool { return q.replica.Backlog() >= maxBacklog }
+func (q *queue) hasBacklog() bool { return q.replica.Backlog() >= maxBacklog }
 
 // wait returns at the end of a network's turn, or with the cause of ctx. The turn
 // first pauses while raft is behind and the overload lasts.
-func (q *Queue) wait(ctx context.Context, from netip.Prefix, isBehind func() bool) error {
+func (q *queue) wait(ctx context.Context, from netip.Prefix, isBehind func() bool) error {
 	if !q.IsOverloaded() {
 		return nil
 	}
@@ -177,9 +196,8 @@ func (q *Queue) wait(ctx context.Context, from netip.Prefix, isBehind func() boo
 	})
 }
 
-// IsOverloaded reports whether the scheduler was slow within overloadTime. It
-// also starts the next measurement, if one is due.
-func (q *Queue) IsOverloaded() bool {
+// IsOverloaded implements [Queue].
+func (q *queue) IsOverloaded() bool {
 	now := time.Now()
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -194,7 +212,7 @@ func (q *Queue) IsOverloaded() bool {
 	return now.Before(q.overloadedUntil)
 }
 
-func (q *Queue) probeScheduler() {
+func (q *queue) probeScheduler() {
 	q.yield() // a new goroutine runs ahead of the others
 	q.mu.Lock()
 	defer q.mu.Unlock()
