@@ -15,11 +15,6 @@ import (
 	"example.com/chat/rpc/internal/text"
 )
 
-// guestsPerSecond is the rate at which one address may create guests, even if
-// the address is that of a proxy. Other new accounts need no such rate limit,
-// because the hashing of their passwords has the same effect.
-const guestsPerSecond = 20
-
 func (s accountService) CreateGuest(
 	ctx context.Context, r *chatpb.CreateGuestRequest,
 ) (*chatpb.CreateGuestResponse, error) {

@@ -27,20 +27,6 @@ const (
 	// A character is a code point of the composed form (NIST SP 800-63B).
 	minPasswordLength = 8
 	maxPasswordBytes  = 1024
-
-	// maxWaitingPasswords is the number of calls that may wait in the queue to
-	// hash or verify a password.
-	maxWaitingPasswords = 64
-
-	// An account allows one wrong password in accountFailureInterval from all
-	// unknown networks together, and those of accountFailureBurst in a burst.
-	// The backoff keeps a single network below this rate.
-	accountFailureInterval = time.Minute
-	accountFailureBurst    = 30 * time.Minute
-
-	// A client address may try one taken name per second, and those of
-	// takenNameBurst in a burst.
-	takenNameBurst = time.Minute
 )
 
 // checkPassword validates a new password for the account with a canonical name.

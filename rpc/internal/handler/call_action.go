@@ -233,6 +233,25 @@ func (c *hookCall) reject(ctx context.Context, err error, req any) error {
 	return nil
 }
 
+// proposeCommand proposes a command for the caller and returns its result.
+func (s *Service) proposeCommand(
+	ctx context.Context, operationID string, payload proto.Message,
+) (*state.Result, error) {
+	command, err := newCommand(callerFromContext(ctx), operationID, payload)
+	if err != nil {
+		return nil, err
+	}
+	return s.propose(ctx, command)
+}
+
+func newCommand(caller state.Actor, operationID string, payload proto.Message) (*state.Command, error) {
+	id, err := parseOperationID(operationID)
+	if err != nil {
+		return nil, err
+	}
+	return state.NewCommand(caller, id, payload)
+}
+
 // propose proposes a command and returns its result. If the state rejects the
 // command, propose returns that rejection as an error.
 func (s *Service) propose(ctx context.Context, c *state.Command) (*state.Result, error) {

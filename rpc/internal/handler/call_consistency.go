@@ -16,20 +16,9 @@ import (
 	"example.com/chat/internal/base/tracing"
 )
 
-const (
-	// catchUpTimeout is the longest time that a call waits for the state that
-	// it asks for.
-	catchUpTimeout = 10 * time.Second
-
-	// maxAnonymousWaits is the number of calls that may wait for the newest
-	// state before their callers are authenticated. Such a wait takes less than
-	// a millisecond, unless the node lags behind.
-	maxAnonymousWaits = 1024
-
-	// maxUserWaits is the number of calls of authenticated users that may wait
-	// at a time, either for a log index or in pauseFailedCall.
-	maxUserWaits = 4096
-)
+// catchUpTimeout is the longest time that a call waits for the state that it
+// asks for.
+const catchUpTimeout = 10 * time.Second
 
 // requiredState returns a function that waits for the state that a call asks
 // for in its metadata: a consistency level, or the newest log index that the

@@ -15,11 +15,6 @@ import (
 	"example.com/chat/internal/base/tracing"
 )
 
-// maxAccountHookCalls is the number of calls to functions of the application
-// that run for one account at a time. Further calls wait, and at most
-// maxWaitingHookCalls of them may wait for all accounts together.
-const maxAccountHookCalls, maxWaitingHookCalls = 8, 4096
-
 // hangingHookTime is how long a hook must have run to count as failed if its
 // caller gives up. Clients wait at least twice as long.
 const hangingHookTime = time.Second

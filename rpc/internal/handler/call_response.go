@@ -11,11 +11,6 @@ import (
 	"example.com/chat/rpc/internal/guard"
 )
 
-// responseBytesPerSecond is the rate at which an account receives unary
-// responses above [guard.SmallMessageBytes]. The account may receive the bytes
-// of responseBurst without waiting.
-const responseBytesPerSecond, responseBurst = 8 << 20, 2 * time.Second
-
 // countResponse applies the limits for large responses to the response of a
 // unary call. It returns an error if unread responses use too much memory, and
 // waits if the account exceeds responseBytesPerSecond.

@@ -38,11 +38,6 @@ func (s *Service) checkStall(ctx context.Context) error {
 	return errStalled
 }
 
-// closesPerSecond and closeBurst limit how many connections closeConnIfStalled
-// closes. While the cluster has no leader, all nodes are stalled, and new
-// connections would only burden them with handshakes.
-const closesPerSecond, closeBurst = 500, 2000
-
 // closeConnIfStalled closes the HTTP connection of a call after the response,
 // if the node is stalled or rejects calls. Behind a TCP load balancer, only a
 // new connection reaches another node, and a web page cannot make its browser

@@ -27,10 +27,6 @@ import (
 const (
 	connectMethod = "/raftchat.v1.EventService/Connect"
 
-	// maxConnectStreams is the number of Connect streams that a session may
-	// have.
-	maxConnectStreams = 8
-
 	// maxInFlight is the number of sends on a stream that may wait for their
 	// outcomes to be written. It must allow at least one full frame.
 	maxInFlight = guard.MaxFrameSends
@@ -47,13 +43,6 @@ const (
 	// waits for the caller to read. It also limits the time between the
 	// caller's CloseSend and the end of the stream.
 	readTimeout = time.Minute
-
-	// failuresPerSecond is the rate at which the sends of one account may fail
-	// on a node before its streams pause. The failures of failureBurst may
-	// happen in a burst. A stream whose maxInFlight sends have all failed thus
-	// pauses for less than a second, which is within the timeout of clients.
-	failuresPerSecond = 2000
-	failureBurst      = 2 * time.Second
 
 	// A turn includes up to sendsPerTurn further sends within turnTime, like the
 	// turn of a connection on the port of Serve.

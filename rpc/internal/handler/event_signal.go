@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"regexp"
-	"time"
 
 	"example.com/chat/internal/base/grpcerr"
 	"example.com/chat/internal/fanout"
@@ -13,14 +12,8 @@ import (
 	"example.com/chat/rpc/chatpb"
 )
 
-const (
-	// maxSignalBytes limits the data of a signal.
-	maxSignalBytes = 1024
-
-	// signalsPerSecond is the rate at which one account may send signals
-	// through one node. The signals of signalBurst may be sent in a burst.
-	signalsPerSecond, signalBurst = 10, 5 * time.Second
-)
+// maxSignalBytes limits the data of a signal.
+const maxSignalBytes = 1024
 
 var signalName = regexp.MustCompile(`^[a-z0-9._-]{1,32}$`)
 

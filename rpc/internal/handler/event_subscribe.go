@@ -43,15 +43,6 @@ const (
 	// at least timePerStream times the number of open streams.
 	timePerStream = time.Millisecond
 
-	// maxSubscribeStreams is the number of Subscribe streams that a session may
-	// have. The streams share their queued events, so many streams need little
-	// more memory than one.
-	maxSubscribeStreams = 32
-
-	// maxAccountStreams is the number of Subscribe streams that an account may
-	// have. The same limit applies separately to its Connect streams.
-	maxAccountStreams = 64
-
 	// maxSubscribeBytes limits the request of Subscribe, because the stream
 	// keeps its request in memory. The limit leaves room for maxPresenceUsers
 	// names of the greatest length.

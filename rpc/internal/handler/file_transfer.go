@@ -18,12 +18,6 @@ import (
 )
 
 const (
-	// maxUploads and maxDownloads are the numbers of transfers that a node runs
-	// at a time. Above them, the account with the most transfers loses its
-	// newest one. An account or a pool has at most a quarter of them, which is
-	// enough for a page with a hundred images.
-	maxUploads, maxDownloads = 128, 512
-
 	// progressTimeout is the time that a transfer waits for its client to send
 	// or read [httpcall.FileFrameBytes].
 	progressTimeout = 30 * time.Second
@@ -31,19 +25,6 @@ const (
 	// accessCheckInterval is the time after which a running transfer checks the
 	// access of its caller again.
 	accessCheckInterval = 5 * time.Second
-
-	// fileBytesPerCPU is the rate in bytes per second at which files pass
-	// through a node, for each of its CPUs. Go has no priorities, so without a
-	// limit, each step of a message would wait behind the hashing and copying
-	// of files. The profile files of examples/bench measures that.
-	fileBytesPerCPU = 32 << 20
-
-	// fileBurstBytes may pass in a burst.
-	fileBurstBytes = 256 << 10
-
-	// minFrameCost is the least number of bytes with which a frame counts
-	// against that rate limit, so that tiny frames cannot keep the CPUs busy.
-	minFrameCost = 16 << 10
 )
 
 var errTooManyTransfers = fmt.Errorf("%w: too many files are being transferred; transfer fewer at a time",

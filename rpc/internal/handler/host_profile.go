@@ -26,11 +26,8 @@ func (u Identity) profile() (displayName, avatarURI string) {
 	return displayName, u.AvatarURI
 }
 
-// profileSeed is the seed for the keys of Service.sameProfiles.
+// profileSeed is the seed for the keys of limiters.sameProfiles.
 var profileSeed = maphash.MakeSeed()
-
-// profilesPerHour is how often a node changes the profile of one account.
-const profilesPerHour = 10
 
 // storeHostProfile stores the profile that the Authenticator has returned for
 // an account, if the account has another one. After a failure, a later call
