@@ -181,7 +181,7 @@ func importUserPrefix(skeletonHash [sha256.Size]byte) []byte {
 // hashes, or one of these kinds.
 const (
 	wordsPending = wordSlices     // the block waits for its records; the value is the log index of its last change
-	wordsVersion = wordSlices + 1 // the value is the wordsStamp of all records
+	wordsVersion = wordSlices + 1 // the value is the WordRules.Version of all records
 )
 
 // repliesBit is set in the room ID of the keys of a reply block. A version

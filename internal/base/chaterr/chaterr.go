@@ -247,11 +247,11 @@ var (
 	// ID.
 	ErrOtherNode = errors.New("the data directory belongs to another node")
 
-	// ErrUpgradeNeeded means that a newer version has written the log or the
-	// state. Nothing was changed; run that version. A call also fails with this
-	// error if some nodes of the cluster run a version that does not support
-	// the call, or are down at the first use of a new feature. Run these nodes
-	// with the new version.
+	// ErrUpgradeNeeded means that some nodes of the cluster run a version that
+	// does not support the call, or are down at the first use of a new feature.
+	// Run these nodes with the new version. A node that starts fails with this
+	// error if a newer version has written its log or its state. Nothing was
+	// changed; run that version.
 	ErrUpgradeNeeded = errors.New("a newer version is needed")
 
 	// ErrQuorumAlive means that another server responds, so this node must not
