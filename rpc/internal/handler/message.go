@@ -414,8 +414,39 @@ func (s messageService) ReportMessage(
 		return nil, err
 	}
 
-	_, err = s.proposeCommand(ctx, r.OperationId, &state.ReportMessage{Room: id, Seq: r.Seq, Reason: r.Reason})
+	command := &state.ReportMessage{Room: id, Seq: r.Seq, Reason: r.Reason}
+	if r.Sender != "" {
+		if command.Seq, err = s.findReportedMessage(ctx, id, r); err != nil {
+			return nil, err
+		}
+	}
+
+	_, err = s.proposeCommand(ctx, r.OperationId, command)
 	return &chatpb.ReportMessageResponse{}, err
+}
+
+// maxReportDistance is the number of a room's last messages among which a report
+// finds the message of a sender.
+const maxReportDistance = 10_000
+
+// findReportedMessage returns the number of the message for a report that names
+// a sender.
+func (s messageService) findReportedMessage(
+	ctx context.Context, room uint64, r *chatpb.ReportMessageRequest,
+) (seq uint64, err error) {
+	if r.Seq != 0 {
+		return 0, grpcerr.Invalid("sender", "cannot be combined with seq; set one of them")
+	}
+	sender, err := s.accountName("sender", r.Sender)
+	if err != nil {
+		return 0, err
+	}
+
+	err = s.withScanView(ctx, func(v *state.View) (err error) {
+		seq, err = v.LastMessageOf(callerFromContext(ctx).Account, room, sender, maxReportDistance)
+		return err
+	})
+	return seq, err
 }
 
 // maxPageBytes is the size at which a page of messages, rooms or exported
