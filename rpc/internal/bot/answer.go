@@ -80,7 +80,7 @@ func (t *term) answer(c *conversation, q *question, f Func) error {
 	defer t.setStop(c, nil, 0)
 
 	if t.isAddressed(q) {
-		a.stopTyping = t.startTyping(a.ctx, room)
+		a.stopTyping = t.startTyping(a, exported.Room.ID)
 	}
 	failure := t.call(f, exported, a)
 	a.stopTyping()
@@ -95,12 +95,13 @@ func (t *term) answer(c *conversation, q *question, f Func) error {
 	failure = cmp.Or(failure, err)
 
 	// The function may have streamed with its Client, until a member stopped it.
-	hasMessage := a.writer.Receipt().Seq != 0 || errors.Is(failure, client.ErrStreamEnded)
+	isStoppedEarly := errors.Is(failure, errStoppedEarly)
+	hasMessage := a.writer.Receipt().Seq != 0 || (errors.Is(failure, client.ErrStreamEnded) && !isStoppedEarly)
 
 	// After the end of the term, the next leader calls the function again.
 	isUnanswered := failure != nil && termErr == nil && !hasMessage
 	if isUnanswered && t.isAddressed(q) && !errors.Is(err, client.ErrOperationMismatch) {
-		err = t.showFailure(writing, room, draft)
+		err = t.showFailure(writing, room, draft, isStoppedEarly)
 	}
 
 	span.End(failure)

@@ -23,15 +23,21 @@ func (t *term) isMentioned(q *question) bool {
 
 func (t *term) isAddressed(q *question) bool { return t.isMentioned(q) || q.room.Members <= 2 }
 
-// startTyping sends the typing signal until ctx ends or stop is called. stop
-// waits for a signal in flight, which must not follow the answer.
-func (t *term) startTyping(ctx context.Context, room client.Target) (stop func()) {
-	typing, cancel := context.WithCancel(ctx)
+// startTyping sends the typing signal until the call ends or stop is called.
+// Meanwhile, members can stop the call. stop waits for a signal in flight, which
+// must not follow the answer.
+func (t *term) startTyping(a *Answer, roomID string) (stop func()) {
+	typing, cancel := context.WithCancel(a.ctx)
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		for delay := typingDelay; wait.Sleep(typing, delay); delay = client.TypingInterval {
-			t.sendTyping(ctx, room)
+		if !wait.Sleep(typing, typingDelay) {
+			return
+		}
+
+		defer t.listenForStop(roomID, a.stop)()
+		for isTyping := true; isTyping; isTyping = wait.Sleep(typing, client.TypingInterval) {
+			t.sendTyping(a.ctx, client.ToRoom(roomID))
 		}
 	}()
 
@@ -47,8 +53,9 @@ func (t *term) sendTyping(ctx context.Context, room client.Target) {
 	_ = t.client.SendSignal(ctx, room, client.Typing, nil) // a large room has no signals
 }
 
-// showFailure sends an answer without text, and marks it as interrupted.
-func (t *term) showFailure(ctx context.Context, room client.Target, draft client.Draft) error {
+// showFailure sends an answer without text, and marks it as stopped or
+// interrupted.
+func (t *term) showFailure(ctx context.Context, room client.Target, draft client.Draft, isStopped bool) error {
 	send := draft.Proto(room)
 	send.Stream = true
 	send.Silent = true // a notification would be empty
@@ -58,6 +65,9 @@ func (t *term) showFailure(ctx context.Context, room client.Target, draft client
 		return err
 	}
 
+	if isStopped {
+		return t.client.Stop(ctx, sent.Receipt.RoomId, sent.Receipt.Seq)
+	}
 	end := &chatpb.AppendMessageRequest{RoomId: sent.Receipt.RoomId, Seq: sent.Receipt.Seq, Interrupt: true}
 	return t.client.Invoke(ctx, chatpb.MessageService_AppendMessage_FullMethodName, end, &chatpb.AppendMessageResponse{})
 }

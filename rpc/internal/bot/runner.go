@@ -71,8 +71,8 @@ type Options struct {
 }
 
 // Runner runs the bots of a node, whenever their sinks deliver events. Its
-// goroutines are, for each bot, term.watch, term.serve for each room that is
-// being answered, and the calls of the bot's functions.
+// goroutines are, for each bot, term.watch, term.receiveStops, term.serve for
+// each room that is being answered, and the calls of the bot's functions.
 type Runner struct {
 	options  Options
 	workers  []*worker
@@ -191,6 +191,7 @@ func (w *worker) Begin(ctx context.Context, number uint64) error {
 		number:        number,
 		account:       account,
 		client:        c,
+		stops:         stopListener{calls: map[string]context.CancelCauseFunc{}},
 		conversations: map[uint64]*conversation{},
 		loads:         map[owner]*load{},
 	}

@@ -49,6 +49,7 @@ type term struct {
 	client  *client.Client
 	ctx     context.Context
 	cancel  context.CancelFunc
+	stops   stopListener
 
 	mu            sync.Mutex               // guards the fields below, and what they point to
 	conversations map[uint64]*conversation // unfinished ones, by ID
