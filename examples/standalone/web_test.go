@@ -143,6 +143,13 @@ func TestDemo_Host(t *testing.T) {
 	for !strings.Contains(status().News, before.Nodes[0].ID+" was killed") {
 		time.Sleep(10 * time.Millisecond)
 	}
+
+	if code, _, _ := request(t, "POST", url+"/demo/add", "", "Origin: "+url); code != http.StatusOK {
+		t.Fatalf("the page cannot add a node: status %d", code)
+	}
+	for len(status().Nodes) == len(before.Nodes) {
+		time.Sleep(10 * time.Millisecond)
+	}
 	assert.NoError(t, stop())
 }
 

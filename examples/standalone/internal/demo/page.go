@@ -36,13 +36,15 @@ const demoPolicy = "default-src 'none'; script-src 'self'; style-src 'self'; img
 //	GET  /chat/?as=alice  the chat of a user of the demo
 //	GET  /demo/status     the state of the cluster
 //	POST /demo/kill       kills the leader
+//	POST /demo/pause      pauses the leader
+//	POST /demo/add        adds a node
 type demoPage struct {
 	listener      net.Listener
 	server        *http.Server
 	goroutine     sync.WaitGroup // of the server
 	conversations conversations
 
-	// commands receives the command k when a user presses the button.
+	// commands receives the command of each button that a user presses.
 	commands chan<- string
 
 	// status is the latest state of the cluster. The demo must store it before
@@ -96,10 +98,12 @@ func (p *demoPage) newHandler() http.Handler {
 	mux.Handle("GET /chat/", web.Mount("/chat/", web.Frontend(p.configureChat)))
 
 	mux.HandleFunc("GET /demo/status", p.serveStatus)
-	mux.HandleFunc("POST /demo/kill", func(w http.ResponseWriter, r *http.Request) {
-		sendCommand(r.Context(), p.commands, "k")
-		p.serveStatus(w, r)
-	})
+	for name, command := range map[string]string{"kill": "k", "pause": "p", "add": "a"} {
+		mux.HandleFunc("POST /demo/"+name, func(w http.ResponseWriter, r *http.Request) {
+			sendCommand(r.Context(), p.commands, command)
+			p.serveStatus(w, r)
+		})
+	}
 	return mux
 }
 
@@ -173,8 +177,8 @@ type pageStatus struct {
 	Counts counts     `json:"counts"`
 	Room   string     `json:"room"` // ID of the room that both chats show
 
-	// News describes the last failure of a leader, and its effect. It is empty
-	// before the first failure.
+	// News describes the last failure of a leader and its effect, or the result
+	// of a later command. It is empty at first.
 	News string `json:"news"`
 }
 

@@ -86,6 +86,7 @@ func (d *demo) pauseLeader() {
 	n := d.leader
 	if err := n.pause(); err != nil {
 		d.report(event{Kind: "rejected"}, "cannot pause %s: %v", n.id, err)
+		d.news = fmt.Sprintf("Cannot pause %s: %v.", n.id, err)
 		return
 	}
 	d.startOutage(n.id + " was paused")
@@ -97,9 +98,11 @@ func (d *demo) addNode(ctx context.Context) {
 	n, err := d.cluster.addNode()
 	if err != nil {
 		d.report(event{Kind: "rejected"}, "cannot add a node: %v", err)
+		d.news = fmt.Sprintf("Cannot add a node: %v.", err)
 		return
 	}
 	d.watch(ctx, n).setState(starting)
+	d.news = n.id + " was added to the cluster."
 	d.report(event{Kind: "added", Node: n.id}, "%s  %s  pid %d joins", n.id, n.addr, n.pid())
 }
 

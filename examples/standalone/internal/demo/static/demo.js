@@ -8,8 +8,9 @@ function setText(element, text) {
   if (element.textContent !== text) element.textContent = text;
 }
 
+const commands = document.querySelectorAll(".command");
 let room = ""; // the ID of the room that both people see
-let lastKilled = 0;
+let lastCommand = 0;
 let ended = false;
 
 /** update shows the state of the nodes, again and again. */
@@ -45,7 +46,7 @@ function show(status) {
   });
 
   const hasLeader = status.nodes.some((node) => node.role === "leader");
-  $("#kill").disabled = !hasLeader || Date.now() - lastKilled < 1000;
+  enableCommands(hasLeader && Date.now() - lastCommand > 1000);
   if (status.news) setText($("#news"), status.news);
   const { acknowledged, lost, doubled } = status.counts;
   setText($("#counts"), `${number(acknowledged)} test messages: ${number(lost)} lost, ${number(doubled)} duplicated`);
@@ -55,7 +56,11 @@ function showEnd() {
   ended = true;
   setText($("#news"), "The demo has ended. Start it again in the terminal.");
   $("#nodes").replaceChildren();
-  $("#kill").disabled = true;
+  enableCommands(false);
+}
+
+function enableCommands(isEnabled) {
+  for (const button of commands) button.disabled = !isEnabled;
 }
 
 function openChats(room) {
@@ -67,11 +72,15 @@ function openChats(room) {
   }
 }
 
-$("#kill").onclick = async () => {
-  lastKilled = Date.now();
-  $("#kill").disabled = true;
-  await fetch("demo/kill", { method: "POST" }).catch(showEnd);
-};
+async function runCommand(path) {
+  lastCommand = Date.now();
+  enableCommands(false);
+  await fetch(path, { method: "POST" }).catch(showEnd);
+}
+
+$("#add").onclick = () => runCommand("demo/add");
+$("#pause").onclick = () => runCommand("demo/pause");
+$("#kill").onclick = () => runCommand("demo/kill");
 
 const lines = ["Can you read this?", "Yes.", "And now?", "Yes, everything arrives.", "In the right order?", "Look at the numbers."];
 let conversation = null; // changes with each press of the button
