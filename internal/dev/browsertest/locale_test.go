@@ -26,5 +26,5 @@ func TestTranslations(t *testing.T) {
 	tab.click("button.title", "2 miembros")
 	tab.click("chat-details .rows:nth-of-type(2) button", "")
 	tab.fill("dialog [name=topic]", strings.Repeat("x", 5000))
-	tab.waitFor(`$("dialog .error").textContent === ui.t("invalidValue") && !ui.t("invalidValue").includes("field")`)
+	tab.waitFor(`$("dialog .error").textContent === ui.t("fieldTooLong", { field: "Tema" })`)
 }

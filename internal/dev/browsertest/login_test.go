@@ -76,7 +76,7 @@ func TestLogin_Account(t *testing.T) {
 	first.chooseInAccount("Change password")
 	first.write("dialog [name=oldPassword]", "wrong password")
 	first.fill("dialog [name=newPassword]", newPassword)
-	first.sees("dialog .error", "Incorrect username or password")
+	first.sees("dialog .error", "Incorrect password")
 	first.fill("dialog [name=oldPassword]", password)
 	first.misses("dialog", "")
 

@@ -217,7 +217,7 @@ export function ask(from: Node, question: Question, run?: Submit): HTMLDialogEle
       op = undefined; // What run has left behind, such as a reload, may go on.
       dialog.close();
     } catch (err) {
-      error.textContent = reason(err) === "UNKNOWN_OUTCOME" ? t("mayHaveHappened") : explain(err);
+      error.textContent = reason(err) === "UNKNOWN_OUTCOME" ? t("mayHaveHappened") : explain(err, fields);
       // The user has not waited for the result.
       const isUnseen = !dialog.open && !isCancelled && (err as Error)?.name !== "AbortError";
       if (isUnseen && hasReader()) showError(root, err);
