@@ -16,7 +16,20 @@ app.voiceMessages = voiceMessages;
 document.querySelector("main").append(app);
 
 // The address names the conversation, so that links and the back button work.
-addEventListener("popstate", () => (app.room = location.hash.slice(1)));
+let previousRoom = history.state?.from; // to which Back leads
+addEventListener("popstate", () => {
+  // As on a phone, Back closes a photo or a dialog, and leaves the room alone.
+  const room = location.hash.slice(1);
+  const dialog = [...app.shadowRoot.querySelectorAll("dialog[open]")].at(-1);
+  if (dialog && room === previousRoom && room !== app.room) {
+    dialog.close();
+    history.forward();
+    return;
+  }
+
+  app.room = room;
+  previousRoom = history.state?.from;
+});
 app.addEventListener("chat-open", ({ detail: { room, replace } }) => {
   const address = room ? `#${room}` : location.pathname + location.search;
   const from = location.hash.slice(1);
@@ -26,6 +39,7 @@ app.addEventListener("chat-open", ({ detail: { room, replace } }) => {
   else if (room === from) history.replaceState(history.state, "", address);
   else if (replace) history.replaceState(null, "", address);
   else history.pushState({ from }, "", address);
+  previousRoom = history.state?.from;
 });
 
 // The keyboard of an iPhone covers the page, and pushes its header out of view.

@@ -100,6 +100,9 @@ export class Suggestions {
   /** The folded names of all who were offered, until the next reset. */
   #offered = new Set<string>();
 
+  /** Whether the user has chosen the selection with the arrow keys. */
+  #isPicked = false;
+
   /** The last folded word for which the node has returned all of its matches. */
   #exhausted?: { word: string; found: Suggestion[] };
 
@@ -115,14 +118,29 @@ export class Suggestions {
 
   /**
    * Whether the user has typed a mention of the selection and of nobody else, or
-   * a name with ordinary text after it. Enter then sends the message.
+   * a name with ordinary text after it, or other text. Enter then sends the message.
    */
   get isTypedOut() {
+    if (this.#isMereOffer) return true;
+
     const word = this.#token.slice(1);
     const isMention = (s: Suggestion) =>
       hasSpace(word) ? s.names.map(fold).includes(fold(word)) : s.text.toLowerCase() === `@${word.toLowerCase()}`;
     const same = this.items.filter(isMention);
     return same.length ? same.length === 1 && same[0] === this.selected : this.#endsWithText(word);
+  }
+
+  /**
+   * Whether the word is probably meant as it is, as in "at :30" or "returns
+   * :ok". The list then highlights nothing, and needs Tab, an arrow or a click.
+   */
+  get #isMereOffer(): boolean {
+    if (this.#isPicked || !this.selected) return false;
+
+    const word = fold(this.#token.slice(1));
+    const beginsName = this.selected.names.some((name) => fold(name).startsWith(word));
+    if (this.#token[0] !== ":") return /^\d+$/.test(word) && !beginsName;
+    return !beginsName || !/^([a-z].{2}|\+1)/.test(word);
   }
 
   /**
@@ -145,6 +163,7 @@ export class Suggestions {
     const word = token.slice(1);
     const kept = token && start === this.start ? selectMatches(this.items, fold(word)) : [];
     this.close();
+    this.#isPicked = false;
     this.#token = token;
     this.start = start;
     this.#show(kept);
@@ -228,6 +247,8 @@ export class Suggestions {
   }
 
   move(step: number) {
+    if (this.#isMereOffer && step > 0) step = 0;
+    this.#isPicked = true;
     this.index = (this.index + step + this.items.length) % this.items.length;
     this.#onChange();
   }
@@ -253,7 +274,7 @@ export class Suggestions {
     return html`<ul class="suggestions" part="suggestions" id=${this.id} role="listbox" aria-label=${t("suggestions")}
       @mousedown=${(e: Event) => e.preventDefault()}>${this.items.map(
         (s, i) => html`
-      <li id="${this.id}-${i}" role="option" aria-selected=${i === this.index}
+      <li id="${this.id}-${i}" role="option" aria-selected=${i === this.index && !this.#isMereOffer}
         @click=${() => choose(s)}>${s.render()}</li>`,
       )}</ul>`;
   }

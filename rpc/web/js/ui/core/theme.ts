@@ -288,6 +288,17 @@ export const theme = css`
     color: var(--soft);
   }
 
+  /* A control that appears by itself ignores the click that was aimed at its predecessor. */
+  .frame .sudden {
+    animation: sudden 0.6s !important;
+  }
+  @keyframes sudden {
+    from,
+    to {
+      pointer-events: none;
+    }
+  }
+
   @media (prefers-reduced-motion) {
     .frame * {
       animation: none !important;

@@ -15,12 +15,16 @@ const swipeDistance = 50;
 export function showViewer(from: Element, photos: readonly Attachment[], index: number) {
   const frame = frameOf(from);
   if (frame.querySelector("chat-viewer")) return; // after a double click
-  frame.append(Object.assign(document.createElement("chat-viewer"), { photos, index }));
+  const place = from.closest("chat-timeline, chat-panel") ?? from;
+  frame.append(Object.assign(document.createElement("chat-viewer"), { photos, index, place }));
 }
 
 class Viewer extends ChatElement {
   static properties = { index: { state: true }, status: { state: true }, isZoomed: { state: true } };
   declare photos: readonly Attachment[];
+
+  /** The list that has the photos. The viewer closes when that leaves the screen. */
+  declare place: Element;
   declare index: number;
   declare status: "loading" | "shown" | "failed";
   declare isZoomed: boolean;
@@ -132,6 +136,9 @@ class Viewer extends ChatElement {
   `;
 
   #touch?: Touch;
+  #placeObserver = new ResizeObserver(() => {
+    if (!this.place.getClientRects().length) this.#dialog.close();
+  });
 
   constructor() {
     super();
@@ -144,6 +151,12 @@ class Viewer extends ChatElement {
 
   protected firstUpdated() {
     this.#dialog.showModal();
+    this.#placeObserver.observe(this.place);
+  }
+
+  disconnectedCallback() {
+    super.disconnectedCallback();
+    this.#placeObserver.disconnect();
   }
 
   protected render() {

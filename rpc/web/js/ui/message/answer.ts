@@ -85,13 +85,28 @@ export function renderProgress(m: Message, mayStop: boolean) {
   }</p>`;
 }
 
+/**
+ * choicesAt returns the replies to suggest below one of some messages. An answer
+ * that has ended early has none of its own, so it repeats the sender's last ones.
+ */
+export function choicesAt(m: Message, messages: readonly Message[] = []): string[] {
+  if (m.deleteTime || isOpen(m)) return [];
+  if (!m.streamState) return m.choices;
+
+  const earlier = messages.filter((e) => e.seq < m.seq && e.sender === m.sender && !e.streamState);
+  return earlier.at(-1)?.choices ?? [];
+}
+
 /** renderChoices shows buttons that reply in the conversation with a key. */
 export function renderChoices(m: Message, key: string) {
   const choose = (e: Event, text: string) => {
     session.mirror.send(key, { text, replyTo: m.seq });
     e.target!.dispatchEvent(new Event("sent", { bubbles: true }));
   };
-  return html`<div class="choices" role="group" aria-label=${t("choices")}>${m.choices.map(
+  return html`<div class="choices sudden" role="group" aria-label=${t("choices")}>${choicesAt(
+    m,
+    session.mirror.get(key)?.messages,
+  ).map(
     (label) => html`<button type="button" class="button" part="choice" dir="auto"
       @click=${(e: Event) => choose(e, label)}>${label}</button>`,
   )}</div>`;

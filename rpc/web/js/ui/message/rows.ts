@@ -5,6 +5,7 @@ import {
   type MirroredRoom,
   type OutgoingMessage,
 } from "chat-client";
+import { choicesAt } from "./answer.ts";
 import { session } from "../core/session.ts";
 import { toUnsentAttachment } from "../media/uploads.ts";
 
@@ -79,7 +80,7 @@ export function listRows(r: MirroredRoom, firstUnread: bigint): Row[] {
     row.showsQuote = !!m.replyTo && !m.deleteTime && !row.isRoot && !isBelow;
     if (row.showsQuote) row.quoted = r.messages.find((q) => q.seq === m.replyTo) ?? r.quoted.get(m.replyTo);
 
-    const hasChoices = m.choices.length > 0 && !m.deleteTime && !row.isRoot;
+    const hasChoices = !row.isRoot && choicesAt(m, r.messages).length > 0;
     if (hasChoices && r.current) row.offersChoices = !rows.slice(i + 1).some((later) => answers(later, m));
 
     row.startsDay = before?.date.toDateString() !== date.toDateString();
