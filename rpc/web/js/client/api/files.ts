@@ -7,7 +7,7 @@ import type { Attachment } from "../../gen/raftchat/v1/message_pb.ts";
 import { removeMetadata } from "./metadata.ts";
 import { retry } from "../base/retry.ts";
 import { sleep } from "../base/sleep.ts";
-import { download, upload, type TransferOptions } from "../transport/transfer.ts";
+import { checkDownload, download, upload, type TransferOptions } from "../transport/transfer.ts";
 import { stallTimeout } from "../transport/retries.ts";
 import type { FailoverTransport } from "../transport/transport.ts";
 
@@ -178,9 +178,11 @@ export class Files {
 
   /**
    * save lets the browser save a file, as a click on a link does. It first
-   * checks the access and the node, so that the user sees no page of an error.
+   * checks the access, the node and the bucket, because the browser would not
+   * report their errors to the page.
    */
   async save(uri: string): Promise<void> {
+    await checkDownload(this.#transport, uri);
     const href = `${await this.#urls.get(uri, true)}&download`;
     Object.assign(document.createElement("a"), { href, download: "" }).click();
   }

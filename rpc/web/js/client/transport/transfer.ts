@@ -198,9 +198,7 @@ export async function download(
   write: (part: Uint8Array) => unknown,
   o: TransferOptions,
 ): Promise<void> {
-  if (!isStoredFile(uri)) throw noSuchFile();
-
-  const path = `files/${encodeURIComponent(uri.slice(storedFilePrefix.length))}`;
+  const path = filePath(uri);
   const transfer = { position: 0 };
   const hash = sha256.create(); // crypto.subtle cannot hash a stream
   const call = { signal: o.signal, ownTimeout: stallTimeout, transfer };
@@ -235,6 +233,28 @@ export async function download(
     if (bytesToHex(hash.digest()) !== wantHash)
       throw new ChatError("FILE_CORRUPT", "the content of the file differs from its upload; tell an operator");
   });
+}
+
+/**
+ * checkDownload reads the first byte of a file. Unlike HEAD, that also shows
+ * whether the bucket works.
+ */
+export async function checkDownload(t: FailoverTransport, uri: string): Promise<void> {
+  const path = filePath(uri);
+  return new Retries({ ownTimeout: stallTimeout, transfer: { position: 0 } }, t).tryNodes(async (endpoint, attempt) => {
+    const { headers, signal, watchdog } = attempt;
+    headers.set("Range", "bytes=0-0");
+    const response = await watchdog.request(`${endpoint.baseUrl}/${path}`, { cache: "no-store", headers, signal });
+
+    const isEmpty = response.status === 416;
+    if (response.status >= 300 && !isEmpty) throw responseError(response.status, await readText(response, attempt));
+    await response.body?.cancel(); // a proxy may ignore the range
+  });
+}
+
+function filePath(uri: string): string {
+  if (!isStoredFile(uri)) throw noSuchFile();
+  return `files/${encodeURIComponent(uri.slice(storedFilePrefix.length))}`;
 }
 
 async function readText(response: Response, { signal }: Attempt): Promise<string> {

@@ -1,6 +1,6 @@
 import { isStoredFile, type Attachment } from "chat-client";
 import { html } from "lit";
-import { showError } from "../widgets/dialog.ts";
+import { showProgress } from "../widgets/progress.ts";
 import { t } from "../core/locale.ts";
 import { isLocalURI } from "../core/localfiles.ts";
 import { session } from "../core/session.ts";
@@ -42,6 +42,5 @@ export const canShow = (a: Attachment) => /^image\/(png|jpeg|gif|webp)$/.test(a.
 
 /** saveFile lets the browser save a stored file, or says why it cannot. */
 export function saveFile(from: Node, a: Attachment) {
-  const root = from.getRootNode();
-  session.client.files.save(a.uri).catch((err) => showError(root, err));
+  void showProgress(from, session.client.files.save(a.uri));
 }
