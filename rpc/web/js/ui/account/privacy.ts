@@ -1,7 +1,7 @@
-import { reason, type Message, type Privacy } from "chat-client";
+import { reason, rejectionOf, type Message, type Privacy } from "chat-client";
 import { css, html, nothing } from "lit";
 import { repeat } from "lit/directives/repeat.js";
-import { ask, type Field } from "../widgets/dialog.ts";
+import { ask, type Field, type Submit } from "../widgets/dialog.ts";
 import { ChatElement, define } from "../core/element.ts";
 import { explain } from "../core/errors.ts";
 import { t, type Strings } from "../core/locale.ts";
@@ -11,10 +11,14 @@ import { openPanel } from "../widgets/panel.ts";
 import { isolate, nameText, renderAvatar, shortName } from "../core/person.ts";
 import { uploadAvatar } from "../media/photo.ts";
 import { showProgress } from "../widgets/progress.ts";
+import { blockedPartner, isDirect } from "../core/room.ts";
 import { operation, session } from "../core/session.ts";
 
 /** The browser may ask the user before a download, so its URL lasts a while. */
 const downloadLifeMs = 60_000;
+
+/** The number of recent rooms in which a report looks for a blocked user. */
+const maxReportRooms = 10;
 
 /** editProfile lets the user change the profile and the privacy settings. */
 export async function editProfile(from: Element) {
@@ -139,17 +143,56 @@ export function downloadData(from: Element) {
 
 /** reportMessage asks for a complaint about a message, and sends it. */
 export function reportMessage(from: Element, { roomId, seq, sender }: Message) {
-  const root = from.getRootNode();
-  const fields: Field[] = [{ name: "complaint", type: "textarea", label: t("reportReason") }];
-  if (sender && !session.mirror.blocked.includes(sender))
-    fields.push({ name: "block", type: "checkbox", label: t("reportBlock", { name: nameText(sender) }) });
+  const mayBlock = sender && !session.mirror.blocked.includes(sender);
+  const block = { name: "block", type: "checkbox", label: t("reportBlock", { name: nameText(sender) }) };
+  askForReport(from, t("reportText"), mayBlock ? [block] : [], async ({ reason, block }, op) => {
+    if (block) await op.accounts.blockAccount({ user: sender });
+    await op.messages.reportMessage({ roomId, seq, reason });
+  });
+}
 
-  const question = { title: t("reportTitle"), text: t("reportText"), fields, action: t("reportAction"), danger: true };
-  ask(root, question, async ({ complaint, block }, { accounts, messages }) => {
-    if (block) await accounts.blockAccount({ user: sender });
-    await messages.reportMessage({ roomId, seq, reason: complaint }).catch((err) => {
+/**
+ * reportItem returns the item that reports a blocked user, who has no visible
+ * message. The report is about the user's last message in a room.
+ */
+export function reportItem(from: Element, user: string, roomId: string): MenuItem | undefined {
+  if (!session.mirror.blocked.includes(user)) return undefined;
+  const label = t("reportUserItem", { name: nameText(user) });
+  return { label, danger: true, run: () => reportUser(from, user, [roomId]) };
+}
+
+/** reportUser reports the last message of a user in the first room that has one. */
+function reportUser(from: Element, sender: string, roomIds: string[]) {
+  askForReport(from, t("reportUserText"), [], async ({ reason }, op) => {
+    for (const roomId of roomIds) {
+      try {
+        return await op.messages.reportMessage({ roomId, sender, reason });
+      } catch (err) {
+        if (rejectionOf(err) === "OPERATION_MISMATCH") return; // an earlier attempt has arrived
+        if (!["NO_SUCH_MESSAGE", "NO_SUCH_ROOM", "NOT_MEMBER"].includes(rejectionOf(err))) throw err;
+      }
+    }
+    throw new Error(t("reportNothing"));
+  });
+}
+
+/** likelyRooms returns where a user has probably written: the direct room, or a recent room. */
+function likelyRooms(user: string): string[] {
+  const rooms = session.mirror.rooms.map((r) => r.room);
+  const direct = rooms.filter((room) => blockedPartner(room) === user);
+  const groups = rooms.filter((room) => !isDirect(room)).slice(0, maxReportRooms);
+  return [...direct, ...groups].map((room) => room.id);
+}
+
+function askForReport(from: Element, text: string, more: Field[], send: Submit) {
+  const root = from.getRootNode();
+  const fields = [{ name: "reason", type: "textarea", label: t("reportReason") }, ...more];
+  ask(root, { title: t("reportTitle"), text, fields, action: t("reportAction"), danger: true }, async (values, op) => {
+    try {
+      await send(values, op);
+    } catch (err) {
       throw reason(err) === "LIMIT" ? new Error(t("reportLimit")) : err;
-    });
+    }
     // The next dialog opens after this dialog has closed.
     setTimeout(() => ask(root, { title: t("reportSent") }));
   });
@@ -196,7 +239,9 @@ class Blocked extends ChatElement {
   protected render() {
     const { blocked } = session.mirror;
     const renderButton = (user: string) =>
-      html`<button type="button" class="button" aria-label=${t("unblockItem", { name: shortName(user) })}
+      html`<button type="button" class="button" aria-label=${t("reportUserItem", { name: shortName(user) })}
+        @click=${() => reportUser(this, user, likelyRooms(user))}>${t("reportItem")}</button>
+      <button type="button" class="button" aria-label=${t("unblockItem", { name: shortName(user) })}
         @click=${() => toggleBlock(this, user)}>${t("unblockAction")}</button>`;
     return html`<ul class="users">${repeat(blocked, String, (user) => renderUser(user, "", renderButton(user)))}</ul>
       <div class="list-end" role="status">${blocked.length ? nothing : renderEmpty("block", t("blockedEmpty"))}</div>`;

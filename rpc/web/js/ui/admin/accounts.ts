@@ -1,13 +1,16 @@
-import { AccountKind } from "chat-client";
+import { AccountKind, reason } from "chat-client";
 import type { AdminClient, ManagedAccount } from "chat-client/admin";
-import { t, type Strings } from "../core/locale.ts";
+import { html } from "lit";
+import { toPattern } from "../core/directory.ts";
+import { formatSize, t, type Strings } from "../core/locale.ts";
 import { session } from "../core/session.ts";
 import { ask, type Field, type Question } from "../widgets/dialog.ts";
 import { separator, type MenuItems } from "../widgets/menu.ts";
 import { describeDeletion } from "./effects.ts";
+import { checkLimit, limitFields, readLimit, size, type Limit } from "./limits.ts";
 import { PagedList } from "./loader.ts";
-import { button, formatTimestamp, heading, menuButton, row, searchField, tag, when } from "./parts.ts";
-import { afterDialog, askToChange, changeItem, type Section, type View } from "./section.ts";
+import { button, formatTimestamp, heading, menuButton, row, searchField, selectField, tag, when } from "./parts.ts";
+import { afterDialog, askToChange, changeItem, type Change, type Section, type View } from "./section.ts";
 
 const { PERSON, GUEST, BOT } = AccountKind;
 const nameField = (): Field => ({ name: "name", label: t("loginName"), required: true });
@@ -15,9 +18,20 @@ const passwordField = { name: "password", type: "password", autocomplete: "new-p
 
 export const accountsSection: Section = (view, { pattern: initial = "" }) => {
   let pattern = initial;
-  const accounts = new PagedList(view, (page, o) =>
-    view.admin.listAccounts({ ...page, pattern }, o).then((r) => [r.accounts, r.nextPageToken]),
+  let isBySize = false;
+  const accounts = new PagedList<ManagedAccount>(view, ({ pageSize, pageToken }, o) =>
+    isBySize && !pattern
+      ? view.admin.listLargestAccounts({ pageSize }, o).then((r) => [r.accounts, ""])
+      : view.admin.listAccounts({ pageSize, pageToken, pattern }, o).then((r) => [r.accounts, r.nextPageToken]),
   );
+  const sort = (value: string) => {
+    isBySize = !!value;
+    accounts.restart();
+  };
+  const orders: [string, string][] = [
+    ["", t("adminOrderByName")],
+    ["size", t("adminLargestAccounts")],
+  ];
   const find = (text: string) => {
     pattern = text;
     accounts.restart();
@@ -26,10 +40,12 @@ export const accountsSection: Section = (view, { pattern: initial = "" }) => {
   return () => [
     heading(
       t("adminAccounts"),
+      button(`${t("adminRelease")}…`, () => releaseName(view)),
       button(`${t("adminCreateBot")}…`, () => createBot(view)),
       button(`${t("createAccount")}…`, () => createPerson(view), "primary"),
     ),
     searchField(t("adminFindAccount"), initial, find),
+    html`<div ?hidden=${!!pattern}>${selectField(t("adminOrder"), orders, sort)}</div>`,
     accounts.render((a) => renderAccount(view, a, accounts.reload), t("adminNoAccounts")),
   ];
 };
@@ -47,13 +63,22 @@ function renderAccount(view: View, managed: ManagedAccount, reload: () => void) 
     displayName,
     t("adminCreated", { time: formatTimestamp(createTime) }),
     loginTime && t("adminLoggedIn", { time: formatTimestamp(loginTime) }),
+    t("adminDataUsage", { size: formatUsage(managed.storedBytes, managed.quotaBytes) }),
+    t("adminFileUsage", { size: formatUsage(managed.fileBytes, managed.fileQuotaBytes) }),
   ];
 
   const items = () => accountItems(view, managed, reload);
   return row(name, tags, details, menuButton(name, items));
 }
 
-function accountItems(view: View, { account, disabled }: ManagedAccount, reload: () => void): MenuItems {
+/** formatUsage also names the quota if the account has its own. */
+function formatUsage(bytes: bigint, quota?: bigint): string {
+  const used = formatSize(bytes);
+  return quota ? t("adminUsedOf", { used, quota: size.format(Number(quota)) }) : used;
+}
+
+function accountItems(view: View, managed: ManagedAccount, reload: () => void): MenuItems {
+  const { account, disabled } = managed;
   const { name: user, kind, operator } = account!;
   const warn = (text: string) => (user === session.user ? `${text} ${t("adminOwnAccount")}` : text);
   const update = (key: keyof Strings, text: string, change: object, more?: Partial<Question>) =>
@@ -71,6 +96,8 @@ function accountItems(view: View, { account, disabled }: ManagedAccount, reload:
   return [
     { label: t("adminShowRooms"), run: () => view.open("rooms", { user }) },
     kind === BOT && !disabled && { label: `${t("adminCreateToken")}…`, run: () => createToken(view, user) },
+    quotaItem(view, managed, "quotaBytes", reload),
+    quotaItem(view, managed, "fileQuotaBytes", reload),
     kind === PERSON && update("adminResetPassword", ends, {}, { fields: [password] }),
     operator
       ? update("adminRemoveOperator", t("adminRemoveOperatorText"), { operator: false })
@@ -88,6 +115,35 @@ function accountItems(view: View, { account, disabled }: ManagedAccount, reload:
       async () => [warn(t("adminDeleteAccountText")), ...(await describeDeletion(view, user))],
     ),
   ];
+}
+
+const defaultQuota = -1; // as in UpdateAccountRequest
+const ownQuota: Limit = { ...size, special: [[defaultQuota, "adminDefaultQuota"], ...size.special] };
+
+function quotaItem(view: View, managed: ManagedAccount, field: "quotaBytes" | "fileQuotaBytes", reload: () => void) {
+  const user = managed.account!.name;
+  const isData = field === "quotaBytes";
+  const action = t(isData ? "adminChangeQuota" : "adminChangeFileQuota");
+  const question = {
+    title: t("adminActionOn", { action, name: user }),
+    fields: limitFields(ownQuota, Number(managed[field] ?? defaultQuota)),
+    action: t("save"),
+  };
+  const save: Change = (values, admin) =>
+    admin.updateAccount({ user, [field]: BigInt(readLimit(values)) }).then(reload);
+  return { label: `${action}…`, run: () => checkLimit(askToChange(view, question, save), ownQuota) };
+}
+
+function releaseName(view: View) {
+  const title = t("adminRelease");
+  const fields = [{ name: "name", label: t("adminReleaseName"), required: true }];
+  askToChange(view, { title, text: t("adminReleaseText"), fields, action: title }, async (values, admin) => {
+    const name = toPattern(values.name);
+    await admin.releaseName({ name }).catch((err) => {
+      throw reason(err) === "NO_SUCH_USER" ? new Error(t("adminReleaseNothing")) : err;
+    });
+    afterDialog(view, () => ask(view, { title: t("adminReleased", { name }) }));
+  });
 }
 
 function createPerson(view: View) {

@@ -1,5 +1,6 @@
 // This file says what a change would do, from the current state of the cluster.
 import { MemberRole, reason, RoomKind, type Room } from "chat-client";
+import type { ManagedReport } from "chat-client/admin";
 import { formatList, t } from "../core/locale.ts";
 import { isolate } from "../core/person.ts";
 import type { AdminSelection, View } from "./section.ts";
@@ -82,12 +83,21 @@ function listNames(rooms: Room[]) {
   return formatList(others ? [...names, t("adminMoreRooms", { count: others })] : names);
 }
 
-/** describeResolution warns if the resolution of a report erases its evidence. */
-export async function describeResolution(view: View, reportId: string) {
-  const reports = items(async (pageToken) => {
+/** findOpenReports returns the open reports that match. */
+export async function findOpenReports(view: View, matches: (report: ManagedReport) => boolean) {
+  const all = items(async (pageToken) => {
     const { reports, nextPageToken } = await view.admin.listReports({ pageSize, pageToken });
     return [reports, nextPageToken];
   });
-  const managed = await find(reports, ({ report }) => report?.id === reportId);
-  return [managed?.room?.deleteTime && t("adminResolveLoss"), t("adminResolveText")];
+
+  const found: ManagedReport[] = [];
+  for await (const report of all) if (matches(report)) found.push(report);
+  return found;
 }
+
+/** describeResolution counts the reports about a message, and warns if they lose their evidence. */
+export const describeResolution = (reports: ManagedReport[]) => [
+  reports.length > 1 && t("adminResolveAll", { count: reports.length }),
+  reports[0]?.room?.deleteTime && t("adminResolveLoss"),
+  t("adminResolveText"),
+];

@@ -34,6 +34,7 @@ export class Loader<T> {
       this.#result = result;
       this.#running = undefined;
       this.#view.requestUpdate();
+      void this.#keepFocus();
     };
     this.#read({ signal }).then(
       (value) => finish({ value }),
@@ -41,6 +42,23 @@ export class Loader<T> {
     );
     this.#view.requestUpdate();
   };
+
+  /**
+   * A new result replaces all rows. #keepFocus gives the focus to the row in the
+   * place of the focused one, so that the user can work through a list.
+   */
+  async #keepFocus() {
+    const view = this.#view;
+    const findRows = () => [...view.querySelectorAll<HTMLElement>(".list > li")];
+    const focused = (view.getRootNode() as ShadowRoot).activeElement;
+    const index = findRows().findIndex((row) => row.contains(focused));
+    if (index < 0) return;
+
+    await view.updateComplete;
+    if (focused!.isConnected) return;
+    const rows = findRows();
+    (rows[index] ?? rows.at(-1) ?? view.querySelector("h2"))?.focus();
+  }
 
   render(draw: (value: T) => unknown) {
     const result = this.#result;

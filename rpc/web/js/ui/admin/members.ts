@@ -1,10 +1,12 @@
 import { MemberRole, type Member } from "chat-client";
+import { toPattern } from "../core/directory.ts";
 import { t, type Strings } from "../core/locale.ts";
 import type { Describe } from "../widgets/confirm.ts";
 import type { Field, Question } from "../widgets/dialog.ts";
 import type { MenuItems } from "../widgets/menu.ts";
 import { describeAddition, describeRemoval } from "./effects.ts";
 import { PagedList } from "./loader.ts";
+import { findAccount } from "./names.ts";
 import { button, heading, menuButton, row, selectField, tag, when } from "./parts.ts";
 import {
   afterDialog,
@@ -29,12 +31,13 @@ const roleKeys: Record<number, keyof Strings> = {
 export const roleTag = (role: MemberRole) =>
   when(role !== MEMBER && roleKeys[role], tag(t(roleKeys[role] ?? "roleMember"), role === BANNED ? "bad" : ""));
 
-const roleField = (role: MemberRole): Field => ({
+/** A room with a key has no owner. */
+const roleField = (room: AdminSelection["room"], role: MemberRole): Field => ({
   name: "role",
   type: "select",
   label: t("adminRole"),
-  hint: t("adminRoleHint"),
-  options: [READER, MEMBER, MODERATOR, OWNER].map((r) => [String(r), t(roleKeys[r])]),
+  hint: room!.key ? "" : t("adminRoleHint"),
+  options: [READER, MEMBER, MODERATOR, ...(room!.key ? [] : [OWNER])].map((r) => [String(r), t(roleKeys[r])]),
   value: String(role),
 });
 
@@ -52,7 +55,7 @@ export const membersSection: Section = (view, { room }) => {
   const setRole: Change = ({ user, role, endBan }, admin) =>
     admin.setRole({ roomId, user, role: Number(role), endBan }).then(members.reload);
   const renderMember = (m: Member) => {
-    const items = () => memberItems(view, roomId, m, setRole);
+    const items = () => memberItems(view, room, m, setRole);
     return row(m.name, [roleTag(m.role)], [], menuButton(m.name, items));
   };
 
@@ -76,9 +79,13 @@ export const membersSection: Section = (view, { room }) => {
 
 function addMember(view: View, room: AdminSelection["room"], setRole: Change) {
   const title = t("adminAddMember");
-  const fields = [{ name: "user", label: t("loginName"), required: true }, roleField(MEMBER)];
+  const fields = [{ name: "user", label: t("loginName"), required: true }, roleField(room, MEMBER)];
   const question = { title, text: t("adminAddMemberText"), fields, action: title };
-  const dialog = askToChange(view, question, async (values, admin) => {
+  const dialog = askToChange(view, question, async ({ user, role }, admin) => {
+    // An ID of the application can really begin with a sign.
+    const isExact = user === toPattern(user) || (await findAccount(view, user));
+    const values = { user: isExact ? user : toPattern(user), role };
+
     const effects = (await describeAddition(view, room, values.user, Number(values.role))).filter(Boolean);
     if (!effects.length) return setRole(values, admin);
 
@@ -87,7 +94,13 @@ function addMember(view: View, room: AdminSelection["room"], setRole: Change) {
   });
 }
 
-function memberItems(view: View, roomId: string, { name: user, role }: Member, setRole: Change): MenuItems {
+function memberItems(
+  view: View,
+  room: AdminSelection["room"],
+  { name: user, role }: Member,
+  setRole: Change,
+): MenuItems {
+  const roomId = room!.id;
   const item = (key: keyof Strings, newRole: MemberRole, more?: Partial<Question>, describe?: Describe) => {
     const change: Change = (values, admin) =>
       setRole({ user, role: newRole, endBan: role === BANNED, ...values }, admin);
@@ -97,7 +110,7 @@ function memberItems(view: View, roomId: string, { name: user, role }: Member, s
   if (role === BANNED) return [item("membersUnban", NONE)];
   if (role === INVITED) return [item("membersUninvite", NONE)];
   return [
-    role !== OWNER && item("adminChangeRole", role, { fields: [roleField(role)] }),
+    role !== OWNER && item("adminChangeRole", role, { fields: [roleField(room, role)] }),
     item("membersRemove", NONE, { danger: true }, () => describeRemoval(view, roomId, user, false)),
     item("membersBan", BANNED, { danger: true }, () => describeRemoval(view, roomId, user, true)),
   ];

@@ -1,5 +1,6 @@
 import { timestampDate, type Message } from "chat-client";
 import { html, nothing } from "lit";
+import { toPattern } from "../core/directory.ts";
 import { icon } from "../core/icons.ts";
 import { formatDayAndTime, t } from "../core/locale.ts";
 import { openMenu, type MenuItems } from "../widgets/menu.ts";
@@ -23,7 +24,7 @@ export const list = (rows: unknown[]) => html`<ul class="list">${rows}</ul>`;
 
 /** row returns an item of a list. It omits empty details. */
 export const row = (name: string, tags: unknown[], details: (string | undefined)[], ...controls: unknown[]) =>
-  html`<li>
+  html`<li tabindex="-1">
     <div>
       <p class="name"><bdi>${name}</bdi>${tags}</p>
       <small>${details.filter(Boolean).map((text) => html`<span><bdi>${text}</bdi></span>`)}</small>
@@ -38,7 +39,7 @@ export function menuButton(name: string, items: () => MenuItems) {
 
 export const searchField = (label: string, initial: string, find: (pattern: string) => void) =>
   html`<input type="search" class="field filter" placeholder=${label} aria-label=${label} spellcheck="false"
-    value=${initial} @input=${(e: Event) => find((e.target as HTMLInputElement).value.trim())} />`;
+    value=${initial} @input=${(e: Event) => find(toPattern((e.target as HTMLInputElement).value))} />`;
 
 /** selectField returns a filter. options are pairs of a value and a label. */
 export const selectField = (label: string, options: [unknown, string][], select: (value: string) => void) =>

@@ -2,24 +2,34 @@ import { isStoredFile, type Message } from "chat-client";
 import type { ManagedReport } from "chat-client/admin";
 import { html } from "lit";
 import { t } from "../core/locale.ts";
-import { displayName, isolate } from "../core/person.ts";
+import { isolate, listNames } from "../core/person.ts";
 import { isDirect } from "../core/room.ts";
-import { session } from "../core/session.ts";
 import { attachmentName, saveFile } from "../media/file.ts";
 import { showProgress } from "../widgets/progress.ts";
-import { describeResolution } from "./effects.ts";
+import { describeResolution, findOpenReports } from "./effects.ts";
 import { PagedList } from "./loader.ts";
+import { Names } from "./names.ts";
 import { button, formatTimestamp, heading, selectField, tag, when } from "./parts.ts";
 import { askToChange, confirmChange, type Change, type Section, type View } from "./section.ts";
 
+/** Context is what the parts of the section share. */
+interface Context {
+  view: View;
+  names: Names;
+  reload: () => void;
+}
+
 export const reportsSection: Section = (view) => {
   let resolved = false;
-  const reports = new PagedList(view, (page, o) =>
-    view.admin.listReports({ ...page, resolved }, o).then((r) => [r.reports, r.nextPageToken]),
-  );
+  const names = new Names(view);
+  const cases = new PagedList(view, async (page, o) => {
+    const { reports, nextPageToken } = await view.admin.listReports({ ...page, resolved }, o);
+    names.load(reports.flatMap(({ report, resolver }) => [report!.message!.sender, report!.reporter, resolver]));
+    return [groupByMessage(reports), nextPageToken];
+  });
   const filter = (value: string) => {
     resolved = !!value;
-    reports.restart();
+    cases.restart();
   };
 
   return () => [
@@ -32,54 +42,78 @@ export const reportsSection: Section = (view) => {
       ],
       filter,
     ),
-    reports.render((r) => renderReport(view, r, reports.reload), t("adminNoReports")),
+    cases.render((reports) => renderCase({ view, names, reload: cases.reload }, reports), t("adminNoReports")),
   ];
 };
 
-function renderReport(view: View, managed: ManagedReport, reload: () => void) {
-  const { room, messageDeleted, resolveTime, resolver } = managed;
-  const { id, reporter, reason, context } = managed.report!;
-  const message = managed.report!.message!;
+function groupByMessage(reports: ManagedReport[]): ManagedReport[][] {
+  const subjects = [...new Set(reports.map(subjectOf))];
+  return subjects.map((subject) => reports.filter((r) => subjectOf(r) === subject));
+}
+
+/** renderCase shows the reports about one version of a message. */
+function renderCase(c: Context, reports: ManagedReport[]) {
+  const { view, names, reload } = c;
+  const [first] = reports;
+  const { room, messageDeleted, resolveTime } = first;
+  const message = first.report!.message!;
   const place = room && isDirect(room) ? t("adminDirectRoom") : isolate(room?.name || t("adminDeletedRoom"));
+  const reporters = [...new Set(reports.map((r) => r.report!.reporter))];
+
+  // A later report also has the messages that have followed.
+  const context = [...new Map(reports.flatMap((r) => r.report!.context).map((m) => [m.seq, m])).values()];
   const around = [...context, message].sort((a, b) => Number(a.seq - b.seq));
-  const resolution = t(resolver ? "adminResolvedBy" : "adminResolved", {
-    time: formatTimestamp(resolveTime),
-    name: resolver,
-  });
+
+  const renderReason = ({ report }: ManagedReport) => {
+    const label = reports.length > 1 ? names.format(report!.reporter) : t("adminReason");
+    return when(report!.reason, html`<div>${labeled(label, report!.reason)}</div>`);
+  };
+  const resolutions = new Map(reports.map((r) => [describeResolver(names, r), r.resolution]));
 
   const findSender = button(t("adminFindSender"), () => view.open("accounts", { pattern: message.sender }));
+  const findRoom = button(t("adminFindReportRoom"), () => view.open("rooms", { pattern: room!.id }));
   const remove = button(`${t("adminDeleteMessage")}…`, () => deleteMessage(view, message, reload));
-  const resolve = button(`${t("adminResolve")}…`, () => resolveReport(view, id, reload), "primary");
+  const resolve = button(`${t("adminResolve")}…`, () => resolveReports(view, first, reload), "primary");
 
-  return html`<li class="report">
+  return html`<li class="report" tabindex="-1">
     <div>
-      <h3>${t("adminReportTitle", { name: userName(reporter), room: place })}</h3>
-      <small>${formatTimestamp(managed.createTime)} · ${t("adminMessageID", { id: messageID(message) })}
+      <h3>${t("adminReportTitle", { name: listNames(reporters, (user) => names.format(user)), room: place })}</h3>
+      <small>${formatTimestamp(first.createTime)} · ${t("adminMessageID", { id: messageID(message) })}
         ${when(messageDeleted, tag(t("messageDeleted")))}</small>
     </div>
-    ${when(reason, html`<div>${labeled(t("adminReason"), reason)}</div>`)}
-    ${renderCopy(view, message, true)}
+    ${reports.map(renderReason)}
+    ${renderCopy(c, message, true)}
     ${when(
       context.length,
-      html`<details>
-        <summary>${t("adminContext")}</summary>${around.map((m) => renderCopy(view, m, m === message))}
+      html`<details @toggle=${() => names.load(context.map((m) => m.sender))}>
+        <summary>${t("adminContext")}</summary>${around.map((m) => renderCopy(c, m, m === message))}
       </details>`,
     )}
-    ${when(resolveTime, html`<div>${labeled(resolution, managed.resolution)}</div>`)}
+    ${when(
+      resolveTime,
+      [...resolutions].map(([label, note]) => html`<div>${labeled(label, note)}</div>`),
+    )}
     <div class="buttons">
-      ${when(message.sender, findSender)}${when(!messageDeleted, remove)}${when(!resolveTime, resolve)}
+      ${when(message.sender, findSender)}${when(room?.id && !room.deleteTime, findRoom)}
+      ${when(!messageDeleted, remove)}${when(!resolveTime, resolve)}
     </div>
   </li>`;
 }
+
+const describeResolver = (names: Names, { resolver, resolveTime }: ManagedReport) =>
+  t(resolver ? "adminResolvedBy" : "adminResolved", {
+    time: formatTimestamp(resolveTime),
+    name: names.format(resolver),
+  });
 
 /**
  * renderCopy shows a message of a report. It shows addresses as text and not as
  * links, because their servers would learn of the report.
  */
-function renderCopy(view: View, m: Message, isReported: boolean) {
+function renderCopy({ view, names }: Context, m: Message, isReported: boolean) {
   const files = m.attachments.filter((a) => isStoredFile(a.uri));
   return html`<blockquote class=${isReported ? "reported" : ""}>
-    <p><b>${m.system ? t("system") : userName(m.sender)}</b> <small>${formatTimestamp(m.createTime)}</small></p>
+    <p><b>${m.system ? t("system") : names.format(m.sender)}</b> <small>${formatTimestamp(m.createTime)}</small></p>
     ${userText(m.text)}
     ${m.attachments.map((a) => labeled(t("adminAttachment"), [a.name, a.uri, a.data].filter(Boolean).join("\n")))}
     ${when(m.data, labeled(t("adminData"), m.data))}
@@ -90,14 +124,12 @@ function renderCopy(view: View, m: Message, isReported: boolean) {
 const messageID = (m: Message) => `${m.roomId}:${m.seq}`;
 
 /**
- * userName differs from nameText in that it always shows the unique name, even
- * if that is an ID. An operator needs it to find the account.
+ * subjectOf is equal for the reports about one version of a message. An edit
+ * must not hide what another user has reported.
  */
-function userName(user: string): string {
-  const letters = [...displayName(session.mirror.profile(user))];
-  if (!letters.length) return isolate(user || t("deletedAccount"));
-  const chosen = letters.slice(0, 24).join("") + (letters.length > 24 ? "…" : "");
-  return `${isolate(chosen)} ${isolate(`@${user}`)}`;
+function subjectOf({ report }: ManagedReport): string {
+  const m = report!.message!;
+  return JSON.stringify([messageID(m), m.sender, m.text, m.data, m.attachments.map((a) => a.uri)]);
 }
 
 const labeled = (label: string, text: string) => html`<small>${label}</small>${userText(text)}`;
@@ -111,11 +143,20 @@ function userText(text: string) {
   return when(text, html`<p class="text" dir="auto">${text.replace(/[\u202a-\u202e\u2066-\u2069]/g, reveal)}</p>`);
 }
 
-function resolveReport(view: View, reportId: string, reload: () => void) {
+/** resolveReports resolves a report, and the others about its message on all pages. */
+function resolveReports(view: View, report: ManagedReport, reload: () => void) {
   const fields = [{ name: "resolution", type: "textarea", label: t("adminResolveNote") }];
   const question = { title: t("adminResolveTitle"), fields, action: t("adminResolve") };
-  const describe = () => describeResolution(view, reportId);
-  const resolve: Change = ({ resolution }, admin) => admin.resolveReport({ reportId, resolution }).then(reload);
+
+  let open: ManagedReport[] = [];
+  const describe = async () => {
+    open = await findOpenReports(view, (r) => subjectOf(r) === subjectOf(report));
+    return describeResolution(open);
+  };
+  const resolve: Change = async ({ resolution }, admin) => {
+    for (const { report } of open) await admin.resolveReport({ reportId: report!.id, resolution });
+    reload();
+  };
   void showProgress(view, confirmChange(view, question, describe, resolve));
 }
 

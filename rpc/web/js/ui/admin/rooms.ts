@@ -1,4 +1,5 @@
 import { RoomKind, type Room } from "chat-client";
+import { toPattern } from "../core/directory.ts";
 import { unlessGone } from "../core/errors.ts";
 import { t } from "../core/locale.ts";
 import { isDirect } from "../core/room.ts";
@@ -9,8 +10,8 @@ import { button, heading, menuButton, row, searchField, tag, when } from "./part
 import { afterDialog, askToChange, changeItem, type Section, type View } from "./section.ts";
 
 /** roomsSection lists all rooms, or the rooms of a user. */
-export const roomsSection: Section = (view, { user }) => {
-  let pattern = "";
+export const roomsSection: Section = (view, { user, pattern: initial = "" }) => {
+  let pattern = initial;
   const rooms = new PagedList(view, (page, o) =>
     view.admin.listRooms({ ...page, user, pattern }, o).then((r) => [r.rooms, r.nextPageToken]),
   );
@@ -24,7 +25,7 @@ export const roomsSection: Section = (view, { user }) => {
       user ? t("adminRoomsOf", { name: user }) : t("rooms"),
       button(`${t("adminDeleteByID")}…`, () => deleteMessageByID(view)),
     ),
-    searchField(t("adminFindRoom"), "", find),
+    searchField(t("adminFindRoom"), initial, find),
     rooms.render((room) => renderRoom(view, room, rooms.reload), t("adminNoRooms")),
   ];
 };
@@ -56,7 +57,7 @@ function deleteMessageByID(view: View) {
   const fields = [{ name: "id", label: t("adminID"), required: true, hint: t("adminIDHint") }];
   const question = { title: t("adminDeleteByID"), text: t("adminDeleteMessageText"), fields, danger: true };
   askToChange(view, { ...question, action: t("adminDeleteMessage") }, async ({ id }, admin) => {
-    const [, roomId, seq] = /^(\w+):(\d+)$/.exec(id) ?? [];
+    const [, roomId, seq] = /^(\w+):(\d{1,18})$/.exec(toPattern(id)) ?? [];
     if (!seq) throw new Error(t("adminInvalidID"));
     await admin.deleteMessages({ roomId, seqs: [BigInt(seq)] });
     afterDialog(view, () => ask(view, { title: t("adminMessageIsDeleted", { id }) }));

@@ -10,7 +10,7 @@ export type AdminSection = "reports" | "accounts" | "rooms" | "settings" | "clus
 
 /** AdminSelection narrows a section. The history of a page can store it. */
 export interface AdminSelection {
-  /** The text in the search field of the accounts. */
+  /** The text in the search field of the accounts or the rooms. */
   pattern?: string;
 
   /** The user whose rooms are listed. */
@@ -28,6 +28,7 @@ export interface View extends HTMLElement {
   section: AdminSection;
   open(section: AdminSection, selection?: AdminSelection): void;
   requestUpdate(): void;
+  updateComplete: Promise<unknown>;
 }
 
 /** Section starts to load a section, and returns the function that draws it. */

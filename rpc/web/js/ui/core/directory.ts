@@ -34,6 +34,16 @@ async function listsAnything(client: Client): Promise<boolean> {
   return !!(rooms?.rooms.length || rooms?.nextPageToken);
 }
 
+/**
+ * toPattern turns what a user has typed into a pattern of names. Users copy
+ * names as the elements show them: "#team", "@bob" or "Bob Lee @bob".
+ */
+export const toPattern = (text: string) =>
+  text
+    .replace(/\p{Bidi_Control}/gu, "")
+    .trim()
+    .replace(/^#(?=\S)|(?<=^|\s)[@＠](?=\S)/g, "");
+
 /** The application may forbid the search for users, or for rooms. */
 export function ignoreRejection(err: unknown): undefined {
   if (!["NOT_ALLOWED", "PERMISSION_DENIED"].includes(reason(err))) throw err;

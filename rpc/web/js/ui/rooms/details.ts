@@ -13,7 +13,7 @@ import type { MenuItem } from "../widgets/menu.ts";
 import { openPanel, panelOf } from "../widgets/panel.ts";
 import { showProgress } from "../widgets/progress.ts";
 import { isolate, presenceText, renderName } from "../core/person.ts";
-import { blockItem } from "../account/privacy.ts";
+import { blockItem, reportItem } from "../account/privacy.ts";
 import {
   blockedPartner,
   givenTitle,
@@ -160,6 +160,7 @@ class Details extends ChatElement {
     // Only the application could bring the user back to one of its rooms.
     const mayLeave = !isDirect(room) && !room.key;
     const block = blockItem(this, room.peer || blockedPartner(room));
+    const report = reportItem(this, blockedPartner(room), room.id);
 
     const all: (MenuItem | false | undefined)[] = [
       mayRename && { icon: "pencil", label: t("renameItem"), run: () => this.#rename(room) },
@@ -169,6 +170,7 @@ class Details extends ChatElement {
         label: t(room.archived ? "restoreItem" : "archiveItem"),
         run: () => this.#archive(room),
       },
+      report && { ...report, icon: "block" },
       block && { ...block, icon: "block" },
       mayLeave && { icon: "leave", label: t("leaveItem"), run: () => this.#leave(room), danger: true },
       isOwner && { icon: "trash", label: t("deleteRoomItem"), run: () => this.#delete(room), danger: true },

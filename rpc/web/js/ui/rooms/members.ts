@@ -2,6 +2,7 @@ import { MemberRole, type Member, type Room } from "chat-client";
 import { css, html, nothing } from "lit";
 import { repeat } from "lit/directives/repeat.js";
 import { ask } from "../widgets/dialog.ts";
+import { toPattern } from "../core/directory.ts";
 import { ChatElement, define } from "../core/element.ts";
 import { iconButton } from "../core/icons.ts";
 import { t, type Strings } from "../core/locale.ts";
@@ -19,7 +20,7 @@ import {
 import { openPanel } from "../widgets/panel.ts";
 import { isHostGuest, nameText, presenceState, shortName, watchPeople } from "../core/person.ts";
 import { showProgress } from "../widgets/progress.ts";
-import { blockItem } from "../account/privacy.ts";
+import { blockItem, reportItem } from "../account/privacy.ts";
 import { hasRoomList, isDirect } from "../core/room.ts";
 import { mayInvite, mayStart } from "./roomlist.ts";
 import { operation, session } from "../core/session.ts";
@@ -144,7 +145,7 @@ class Members extends ChatElement {
     this.#hasFilter ||= members.length > maxUnfiltered;
 
     const invite = () => showInvitees(this, room.id, this.back);
-    const find = (pattern: string) => this.#pages.startAfterPause(readMembers(room.id, pattern), namePauseMs);
+    const find = (text: string) => this.#pages.startAfterPause(readMembers(room.id, toPattern(text)), namePauseMs);
     return html`<header>
         ${count}
         ${
@@ -169,7 +170,9 @@ class Members extends ChatElement {
       name === session.user ? t("membersYou") : session.mirror.blocked.includes(name) && t("membersBlocked"),
     ];
 
-    const own = [this.#messageItem(room, name), blockItem(this, name)].filter((item) => !!item);
+    const own = [this.#messageItem(room, name), reportItem(this, name, room.id), blockItem(this, name)].filter(
+      (item) => !!item,
+    );
     const moderation = this.#moderationItems(room, member).filter((item) => !!item);
     const items: MenuItems = [...moderation, moderation.length > 0 && own.length > 0 && separator, ...own];
 
@@ -288,7 +291,7 @@ class Invitees extends ChatElement {
     };
 
     const { isComplete, items } = this.#pages;
-    return html`${renderFilter(t("inviteFind"), "", (pattern) => this.#find(pattern))}
+    return html`${renderFilter(t("inviteFind"), "", (text) => this.#find(toPattern(text)))}
       <ul class="users" aria-live="polite">${repeat(items, String, renderInvitee)}</ul>
       ${this.#pages.renderEnd("search", t(isComplete ? "inviteEmpty" : "inviteHint"))}`;
   }

@@ -1,0 +1,44 @@
+import type { Room } from "chat-client";
+import { session } from "../core/session.ts";
+
+const pageSize = 500;
+
+/** A search reads this many pages by itself. A team's archive can have hundreds. */
+const pagesPerStep = 4;
+
+/**
+ * OwnRooms loads the user's rooms for a search, which the nodes offer only for
+ * public rooms. The mirror has just the recent rooms, and no archived ones.
+ */
+export class OwnRooms {
+  /** The archived rooms that are loaded, newest first. */
+  archived: Room[] = [];
+
+  #pageToken?: string; // undefined at first, and "" at the end
+  #step?: Promise<void>;
+
+  /** Whether loadMore may find further rooms. */
+  get hasMore() {
+    return !!this.#pageToken;
+  }
+
+  /** load loads the active rooms and the newest archived ones, once. */
+  async load() {
+    if (this.#step || this.#pageToken === undefined) await this.loadMore();
+    const { mirror } = session;
+    while (mirror.hasMoreRooms) await mirror.loadRooms();
+  }
+
+  loadMore(): Promise<void> {
+    this.#step ??= this.#readPages().finally(() => (this.#step = undefined));
+    return this.#step;
+  }
+
+  async #readPages() {
+    for (let i = 0; i < pagesPerStep && this.#pageToken !== ""; i++) {
+      const page = await session.client.rooms.listRooms({ archived: true, pageSize, pageToken: this.#pageToken });
+      this.archived.push(...page.rooms);
+      this.#pageToken = page.nextPageToken;
+    }
+  }
+}
