@@ -10,7 +10,7 @@ import { showProgress } from "../widgets/progress.ts";
 const styles = css`
   chat-composer .status .stop {
     flex: none;
-    min-height: 0;
+    min-height: 0 !important; /* the line keeps its height, also on a touch screen */
     margin-inline-end: auto;
     padding: 0 6px;
     color: var(--accent);
