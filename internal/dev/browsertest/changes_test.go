@@ -93,7 +93,7 @@ func TestChanges_Tabs(t *testing.T) {
 	for i, text := range []string{"A", "B", "C", "wrong room"} {
 		tab := tabs[i%2]
 		tab.run(`ui.session.mirror.send(%q, { text: %q })`, room.ID, text)
-		tabs[1-i%2].waitFor(`JSON.stringify(localStorage).match(/"%s\\+"/)`, text)
+		tabs[1-i%2].waitFor(storedTexts+`.match(/"%s\\+"/)`, text)
 	}
 	tabs[1].sees(".row.late:last-child", "wrong room")
 	tabs[1].screenshot("changes-withdraw")

@@ -104,5 +104,5 @@ func TestDrafts(t *testing.T) {
 	tab.misses("chat-composer", "")
 	second.misses("chat-composer", "")
 	tab.setHidden(true) // would save the draft
-	tab.expect(`Object.keys(localStorage).filter((key) => key.includes("draft"))`, "")
+	tab.expect(`Object.keys(localStorage)`, "")
 }

@@ -87,12 +87,13 @@ func TestGuest_OldTab(t *testing.T) {
 
 	tab.willChoose(`new File(["private"], "diary.txt")`)
 	tab.click("button", "Attach files")
-	const hasFile = `Object.values(localStorage).some((text) => text.includes("diary.txt"))`
-	old.waitFor(hasFile)
+	const hasFile = storedTexts + `.includes("diary.txt")`
+	tab.waitFor(hasFile)
 
 	old.setHidden(false) // which tries the session again
 	old.waitFor(`ui.session.state === "loggedOut"`)
-	old.expect(hasFile, "true")
+	tab.expect(hasFile, "true")
+	tab.storesFiles(1)
 }
 
 // TestGuest_UserChangesDuringUpload: the message of the first user is not sent.

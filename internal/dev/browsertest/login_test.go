@@ -40,7 +40,7 @@ func (a person) openProfile() {
 func (a person) writeDraft(text string) {
 	a.t.Helper()
 	a.write("textarea", text)
-	a.waitFor(`JSON.stringify(localStorage).includes(%s)`, quote(text))
+	a.waitFor(storedTexts+`.includes(%s)`, quote(text))
 }
 
 // TestLogin_Account: a person registers, and is logged in after a reload and in
@@ -116,8 +116,8 @@ func TestLogin_Account(t *testing.T) {
 }
 
 // TestLogin_Sessions: a person names a session, and ends another one. A session
-// that ends without a logout leaves no draft in the storage, but the draft
-// returns if the same user logs in again.
+// that ends without a logout leaves no readable draft in the storage, but the
+// draft returns if the same user logs in again.
 func TestLogin_Sessions(t *testing.T) {
 	pages.enter(t)
 	ann, ben, room := newPair(t)
@@ -142,11 +142,15 @@ func TestLogin_Sessions(t *testing.T) {
 		tab.writeDraft(draft)
 		tab.run(`await new Client({ token: ui.session.client.token }).logout()`)
 		tab.sees("chat-login .error", "You were logged out")
-		tab.expect(`localStorage.length`, "0")
+		tab.leaks(draft, "false")
+		tab.expect(`localStorage["chat session"] ?? ""`, "")
 	}
 
 	revoke("for ann only")
+	tab.reload()
 	tab.submitLogin(ann.name, password)
+	tab.waitFor(`ui.session.state === "open"`)
+	tab.run(`$("chat-app").room = %q`, room.ID)
 	tab.waitFor(`$("textarea")?.value === "for ann only"`)
 
 	revoke("a secret")

@@ -198,7 +198,8 @@ func firstWords(texts []string) string {
 }
 
 // TestOutbox_Storage: a file is sent without any storage, and by another tab if
-// its own closes. It does not outlast a logout or a change of the user.
+// its own closes. It does not outlast a logout, but waits for its user while
+// another one has the browser.
 func TestOutbox_Storage(t *testing.T) {
 	pages.enter(t)
 	ann, ben, room := newPair(t)
@@ -245,15 +246,13 @@ func TestOutbox_Storage(t *testing.T) {
 	tab.navigate("about:blank")
 	link.setFault("")
 	tab = ben.openRoom(room, o)
-	tab.storesFiles(0)
-	tab.waitFor(`!JSON.stringify(localStorage).includes("a.txt")`)
+	tab.leaks("a.txt", "false")
 
 	tab = ann.openRoom(room, o)
-	tab.sees(".row.failed", "no longer on this device")
-	tab.sees(".upload.failed", "no longer on this device")
-	tab.misses(".upload, .row", "chat-local")
-	tab.screenshot("outbox-lost")
-	assert.Equal(t, []string{"without storage", "handed over"}, ben.history(to))
+	assert.Equal(t, "a.txt", ben.receives(to, "before the next user").Attachments[0].Name)
+	tab.sees(".upload", "a.txt")
+	tab.storesFiles(1)
+	assert.Equal(t, []string{"without storage", "handed over", "before the next user"}, ben.history(to))
 }
 
 // TestOutbox_DeletedFile: the user deletes a file after attaching it, and the

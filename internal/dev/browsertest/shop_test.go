@@ -163,10 +163,11 @@ func TestShop(t *testing.T) {
 	sam.click("[part~=room-entry]", "will answer you here")
 	sam.sees("[part~=message]", "will answer you here")
 
+	const hasTexts = `Object.keys(localStorage).some((key) => key.startsWith("chat "))`
 	alice.write("[part=input]", "a private draft")
-	alice.waitFor(`JSON.stringify(localStorage).includes("a private draft")`)
+	alice.waitFor(hasTexts)
 	alice.click(".minimize", "")
 	alice.click("button", "Log out")
 	alice.sees("button", "Log in as Alice")
-	alice.expect(`JSON.stringify(localStorage).includes("a private draft")`, "false")
+	alice.expect(hasTexts, "false")
 }

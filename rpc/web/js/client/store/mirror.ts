@@ -117,6 +117,7 @@ export class Mirror {
 
   #tasks: TaskQueue;
   #outbox: Outbox;
+  #onStorageKey: MirrorOptions["onStorageKey"];
   #changes: ChangeQueue;
   #store: RoomStore;
   #pacer: Pacer;
@@ -139,6 +140,7 @@ export class Mirror {
     this.#client = client;
     this.#transport = client.transport as FailoverTransport;
     this.user = o.user;
+    this.#onStorageKey = o.onStorageKey;
 
     this.#tasks = new TaskQueue(signal);
     this.#outbox = new Outbox(client, {
@@ -782,6 +784,7 @@ export class Mirror {
       this.#isRolledBack(page),
     ]);
 
+    this.#onStorageKey?.(own?.storageKey);
     if (isRolledBack) {
       this.#store.clear();
       this.rollbacks++;

@@ -28,6 +28,14 @@ export interface MirrorOptions {
   storage?: Pick<Storage, "getItem" | "setItem">;
 
   /**
+   * This function receives the key with which the storage can encrypt its items;
+   * see GetOwnAccountResponse.storageKey. It is called before the mirror sends the
+   * stored items, and again after a restore. The key is undefined if the
+   * application denies GetOwnAccount.
+   */
+  onStorageKey?: (key?: Uint8Array) => void;
+
+  /**
    * The function that uploads one of Draft.files. It finds the content, and
    * passes it with the options to Files.upload. The mirror calls it again after
    * a retryable error, and if the cluster has lost the upload. So keep the

@@ -1,6 +1,6 @@
 import { hasMoved, type Checkpoint, type Mirror } from "chat-client";
 import { session } from "../core/session.ts";
-import type { Store } from "../core/storage.ts";
+import type { Texts } from "../core/texts.ts";
 import { createUpload, loadPreview, type Upload } from "../media/uploads.ts";
 
 const prefix = "draft ";
@@ -77,7 +77,7 @@ export class Draft implements Content {
   readonly key: string;
   readonly mirror: Mirror = session.mirror;
 
-  #store: Store = session.storage;
+  #store: Texts = session.storage;
   #files = session.files;
   #stored = notStored; // as this tab has last read or written it
   #timer?: ReturnType<typeof setTimeout>;
@@ -265,7 +265,7 @@ function parse(json: string | null): Stored {
 }
 
 /** removeOldest applies the limits, and leaves room for a new draft. */
-function removeOldest(store: Store, characters = 0) {
+function removeOldest(store: Texts, characters = 0) {
   const all = store
     .keys()
     .filter((key) => key.startsWith(prefix))
@@ -308,7 +308,18 @@ export function watchSession() {
   drafts.clear();
   watchPage();
   watched.subscribe(followCluster);
+  if (!session.storage.isLocked) return loadAll();
+
+  const unsubscribe = watched.subscribe(() => {
+    if (session.storage.isLocked) return;
+    unsubscribe();
+    if (session.state === "open") loadAll();
+  });
+}
+
+function loadAll() {
   removeOldest(session.storage);
+  for (const draft of drafts.values()) draft.load();
 
   // No element asks for the draft of a room that has another ID since a move.
   for (const key of session.storage.keys()) if (key.startsWith(prefix)) draftOf(key.slice(prefix.length));

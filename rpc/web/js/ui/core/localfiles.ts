@@ -1,19 +1,18 @@
 // The files of drafts and unsent messages are too large for localStorage, so
 // their content is in IndexedDB. One rule says how long: a file stays while a
-// stored text of the present user names it. Each user has a database, because
-// the browser completes its deletion even if the page ends at that moment.
+// stored text of its user names it.
 import type { OutgoingFile } from "chat-client";
-import { createStore, delMany, get, keys, set, type UseStore } from "idb-keyval";
-import { localStore, usersWithTexts, type Store } from "./storage.ts";
+import { deleteDatabase, encryptedForm, FileDatabase, listOwners, plainForm } from "./filedatabase.ts";
+import { hasOtherKeys, listKeysInUse, plainTexts, usersWithTexts } from "./texts.ts";
+import type { UserStore } from "./userstore.ts";
 
 const uriPrefix = "chat-local:";
 const uris = /chat-local:[\d-]+/g;
-const databasePrefix = "chat files ";
 
 /** The milliseconds in which the texts of one tab reach the other tabs. */
 const settleTime = 1000;
 
-/** newLocalURI returns the URI for a file that is only on this device. */
+/** newLocalURI returns the URI for a file that is only on this device. It is secret. */
 export const newLocalURI = () => uriPrefix + crypto.getRandomValues(new Uint32Array(4)).join("-");
 
 export const isLocalURI = (uri: string) => uri.startsWith(uriPrefix);
@@ -22,7 +21,7 @@ export const isLocalURI = (uri: string) => uri.startsWith(uriPrefix);
  * The files that this page has added, by their URIs. They outlast a session, so
  * that the next one of the same user needs no IndexedDB.
  */
-const added = new Map<string, { user: string; content: Blob; isStored: boolean }>();
+const added = new Map<string, { user: string; content: Blob; storedAs?: FileDatabase["form"] }>();
 
 /** If localStorage fails, no text names a file, and only its object has it. */
 const contents = new WeakMap<OutgoingFile, Blob>();
@@ -33,30 +32,43 @@ const contents = new WeakMap<OutgoingFile, Blob>();
  */
 export class LocalFiles {
   #user: string;
-  #texts: Store;
+  #texts: UserStore;
   #signal: AbortSignal;
+  #plain: FileDatabase;
+  #encrypted: FileDatabase;
   #known = new Set<string>(); // the URIs that may have to be removed
   #wereUnused = new Set<string>(); // at the last check
   #timer?: ReturnType<typeof setTimeout>;
 
-  constructor(user: string, texts: Store, signal: AbortSignal) {
+  constructor(user: string, texts: UserStore, signal: AbortSignal) {
     this.#user = user;
     this.#texts = texts;
     this.#signal = signal;
+    this.#plain = new FileDatabase(plainForm, user, signal);
+    this.#encrypted = new FileDatabase(encryptedForm, user, signal);
 
-    for (const [uri, file] of added) {
-      if (file.user === user) this.#store(uri);
-      else added.delete(uri);
-    }
-    this.#findStored().catch(() => {});
-    addEventListener("storage", (e) => this.#followOtherTab(e), { signal });
+    for (const [uri, file] of added) if (file.user !== user) added.delete(uri);
+    addEventListener("storage", () => this.#followTexts(), { signal });
+  }
+
+  /** The database for new files. */
+  get #database() {
+    return this.#texts.key ? this.#encrypted : this.#plain;
+  }
+
+  /** unlock is called when the texts have got their key, or another one. */
+  unlock() {
+    for (const uri of added.keys()) void this.#store(uri);
+    this.#followTexts();
+    void this.#adoptPlain();
+    void this.#removeOrphans();
   }
 
   /** add keeps the content of a file, which a stored text must name at once. */
   add(file: OutgoingFile, content: Blob) {
     contents.set(file, content);
-    added.set(file.uri, { user: this.#user, content, isStored: false });
-    this.#store(file.uri);
+    added.set(file.uri, { user: this.#user, content });
+    if (!this.#texts.isLocked) void this.#store(file.uri);
   }
 
   /** read returns the content of a file, or undefined if it is lost. */
@@ -65,26 +77,29 @@ export class LocalFiles {
     this.#known.add(file.uri);
     const content = contents.get(file) ?? added.get(file.uri)?.content;
     if (content && (await isReadable(content))) return content;
-    return (await this.#use((store) => get<Blob>(file.uri, store))) ?? content;
+
+    // A file moves from the first database to the second.
+    return (await this.#plain.read(file.uri)) ?? (await this.#encrypted.read(file.uri)) ?? content;
   }
 
-  /** removeOthers removes the files of all other users. It never fails. */
+  /** removeOthers removes the plain and the unused files of all other users. */
   async removeOthers() {
-    for (const user of usersWithTexts()) if (user !== this.#user) markFilesLost(user);
-
-    const users = await listUsers().catch(() => []);
-    if (this.#signal.aborted) return;
-    for (const user of users) if (user !== this.#user) removeStoredFiles(user);
+    const isOther = (user: string) => user !== this.#user && !this.#signal.aborted;
+    for (const user of usersWithTexts().filter(isOther)) markFilesLost(user);
+    for (const user of (await listOwners(plainForm)).filter(isOther)) removePlainFiles(user);
+    for (const user of (await listOwners(encryptedForm)).filter(isOther)) {
+      if (!listKeysInUse(user).length) deleteDatabase(encryptedForm, user);
+    }
   }
 
   /** isAtRisk reports whether the end of the page would lose a file. */
   isAtRisk({ uri }: OutgoingFile): boolean {
-    return added.get(uri)?.isStored === false;
+    return added.has(uri) && !added.get(uri)!.storedAs;
   }
 
   /** removeUnusedSoon is called after a text may have changed. It is cheap. */
   removeUnusedSoon() {
-    if (this.#known.size) this.#timer ??= setTimeout(() => this.#removeUnused(), settleTime);
+    if (this.#known.size && !this.#texts.isLocked) this.#timer ??= setTimeout(() => this.#removeUnused(), settleTime);
   }
 
   /**
@@ -96,8 +111,8 @@ export class LocalFiles {
     this.#timer = undefined;
     if (this.#signal.aborted) return;
 
-    const texts = this.#texts.keys().map((key) => this.#texts.getItem(key));
-    const unused = [...this.#known].filter((uri) => !texts.some((text) => text?.includes(uri)));
+    const named = this.#listNamed();
+    const unused = [...this.#known].filter((uri) => !named.includes(uri));
     const removed = unused.filter((uri) => this.#wereUnused.has(uri));
     this.#wereUnused = new Set(unused);
 
@@ -105,58 +120,65 @@ export class LocalFiles {
       this.#known.delete(uri);
       added.delete(uri);
     }
-    if (removed.length) void this.#use((store) => delMany(removed, store));
+    void this.#plain.remove(removed);
+
+    // A tab with a newer key may have taken over all texts.
+    const haveMoved = this.#hasUnreadableTexts && !this.#texts.keys().length;
+    if (!haveMoved) void this.#encrypted.remove(removed.map(encryptedForm.idOf));
     if (unused.length) this.removeUnusedSoon();
   }
 
-  #store(uri: string) {
-    const file = added.get(uri)!;
-    this.#known.add(uri);
-    if (file.isStored) return;
+  get #hasUnreadableTexts() {
+    return hasOtherKeys(this.#user, this.#texts.key);
+  }
 
-    void this.#use(async (store) => {
-      await set(uri, file.content, store);
-      file.isStored = true;
-    });
+  /** #listNamed returns the URIs in the stored texts, also in those of a tab without the key. */
+  #listNamed(): string[] {
+    const all = [this.#texts, plainTexts(this.#user)];
+    return all.flatMap((texts) => texts.keys().flatMap((key) => texts.getItem(key)?.match(uris) ?? []));
+  }
+
+  async #store(uri: string) {
+    const file = added.get(uri)!;
+    const database = this.#database;
+    this.#known.add(uri);
+    if (file.storedAs || !(await database.write(uri, file.content))) return;
+
+    file.storedAs = database.form;
+    this.#known.add(uri); // A large file may have become unused meanwhile.
+    this.removeUnusedSoon();
   }
 
   /** The tab that has added a file may close before the file is unused. */
-  #followOtherTab({ newValue }: StorageEvent) {
-    for (const uri of newValue?.match(uris) ?? []) {
+  #followTexts() {
+    for (const uri of this.#listNamed()) {
       this.#known.add(uri);
       this.#wereUnused.delete(uri);
     }
     this.removeUnusedSoon();
   }
 
-  /** #findStored looks for the files that earlier pages have left. */
-  async #findStored() {
-    const users = await listUsers();
-    if (!users.includes(this.#user)) return;
-
-    for (const uri of (await this.#use(keys<string>)) ?? []) this.#known.add(uri);
+  /** #adoptPlain takes over the plain files of earlier pages, and encrypts them if it can. */
+  async #adoptPlain() {
+    for (const uri of await this.#plain.listIds()) {
+      const content = this.#texts.key && (await this.#plain.read(uri));
+      if (content && (await this.#encrypted.write(uri, content))) await this.#plain.remove([uri]);
+      this.#known.add(uri);
+    }
     this.removeUnusedSoon();
   }
 
-  /**
-   * #use returns undefined after any failure. An open connection would delay the
-   * deletion of the database, so each transaction has its own.
-   */
-  async #use<T>(access: (store: UseStore) => Promise<T>): Promise<T | undefined> {
-    if (this.#signal.aborted) return; // A logout may have deleted the database.
+  /** #removeOrphans removes the encrypted files whose URIs are gone. It also checks twice. */
+  async #removeOrphans() {
+    const omitNamed = (ids: string[]) => {
+      const named = this.#listNamed().map(encryptedForm.idOf);
+      return ids.filter((id) => !named.includes(id));
+    };
 
-    const open = createStore(databasePrefix + this.#user, "files");
-    const once: UseStore = (mode, run) =>
-      open(mode, (store) => {
-        store.transaction.db.close(); // after the transaction
-        return run(store);
-      });
-
-    try {
-      return await access(once);
-    } catch {
-      return undefined;
-    }
+    const ids = omitNamed(await this.#encrypted.listIds());
+    if (!ids.length) return;
+    await new Promise((resolve) => setTimeout(resolve, settleTime));
+    if (!this.#hasUnreadableTexts) await this.#encrypted.remove(omitNamed(ids));
   }
 }
 
@@ -171,7 +193,7 @@ async function isReadable(content: Blob): Promise<boolean> {
 
 /**
  * markFilesLost removes the names and the finished uploads of a user's files
- * from the stored drafts and messages. An Upload with isLost remains, so that
+ * from the plain drafts and messages. An Upload with isLost remains, so that
  * the user learns at the next visit what was not sent.
  */
 function markFilesLost(user: string) {
@@ -180,7 +202,7 @@ function markFilesLost(user: string) {
     return value?.uri && isLocalURI(value.uri) ? { uri: value.uri, name: "", size: 0, isLost: true } : value;
   };
 
-  const texts = localStore(user);
+  const texts = plainTexts(user);
   for (const key of texts.keys()) {
     const text = texts.getItem(key);
     try {
@@ -191,14 +213,10 @@ function markFilesLost(user: string) {
   }
 }
 
-/** removeStoredFiles leaves the files of a user only in the memory of the page. */
-export function removeStoredFiles(user: string) {
-  for (const file of added.values()) if (file.user === user) file.isStored = false;
-  try {
-    indexedDB.deleteDatabase(databasePrefix + user);
-  } catch {
-    // The browser forbids the storage.
-  }
+/** removePlainFiles leaves the plain files of a user only in the memory of the page. */
+export function removePlainFiles(user: string) {
+  for (const file of added.values()) if (file.user === user && file.storedAs === plainForm) file.storedAs = undefined;
+  deleteDatabase(plainForm, user);
 }
 
 /**
@@ -207,14 +225,9 @@ export function removeStoredFiles(user: string) {
  */
 export function forgetFiles(user: string) {
   added.clear();
-  if (user) return removeStoredFiles(user);
-
-  const removeAll = (users: string[]) => users.forEach(removeStoredFiles);
-  removeAll(usersWithTexts()); // The page may end before the full list arrives.
-  listUsers().then(removeAll, () => {});
-}
-
-async function listUsers(): Promise<string[]> {
-  const names = (await indexedDB.databases()).map(({ name = "" }) => name);
-  return names.filter((name) => name.startsWith(databasePrefix)).map((name) => name.slice(databasePrefix.length));
+  for (const form of [plainForm, encryptedForm]) {
+    const removeAll = (owners: string[]) => owners.forEach((owner) => void deleteDatabase(form, owner));
+    removeAll(user ? [user] : usersWithTexts()); // The page may end before the full list arrives.
+    if (!user) void listOwners(form).then(removeAll);
+  }
 }

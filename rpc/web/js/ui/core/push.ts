@@ -49,11 +49,34 @@ export async function endPushOfOthers(user: string) {
  * login: the push service then rejects the token, and the node removes it.
  */
 export async function unsubscribe({ scope }: Stored) {
-  const worker = scope ? await navigator.serviceWorker.getRegistration(scope) : undefined;
-  if (!worker || worker.scope !== scope) return;
+  const worker = await findWorker(scope);
+  if (!worker) return;
 
-  const subscription = await worker.pushManager.getSubscription();
-  await subscription?.unsubscribe();
+  try {
+    const subscription = await worker.pushManager.getSubscription();
+    await subscription?.unsubscribe();
+  } finally {
+    await closeNotifications(worker);
+  }
+}
+
+/**
+ * closePushNotifications removes a user's notifications from the screen after
+ * their session has ended, and with it their push token. It never fails.
+ */
+export async function closePushNotifications(user: string) {
+  if (!isPushOn(user)) return;
+  await findWorker(readPush().scope)
+    .then((worker) => worker && closeNotifications(worker))
+    .catch(() => {});
+}
+
+async function findWorker(scope?: string) {
+  const worker = scope ? await navigator.serviceWorker.getRegistration(scope) : undefined;
+  return worker?.scope === scope ? worker : undefined;
+}
+
+async function closeNotifications(worker: ServiceWorkerRegistration) {
   for (const notification of await worker.getNotifications()) notification.close();
 }
 

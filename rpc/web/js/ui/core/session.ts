@@ -3,19 +3,12 @@ import type { Event as ChatEvent, MirrorOptions } from "chat-client";
 import { isBrowser } from "./browser.ts";
 import type { Configuration } from "./configuration.ts";
 import { DrawLimiter } from "./events.ts";
-import { forgetFiles, LocalFiles, removeStoredFiles } from "./localfiles.ts";
+import type { LocalFiles } from "./localfiles.ts";
 import { endSession, planLogout, resumeLogouts } from "./logouts.ts";
-import { endPushOfOthers, removePushTokens } from "./push.ts";
-import {
-  localStore,
-  loginKey,
-  readLogin,
-  removeAllTexts,
-  takeTexts,
-  writeLogin,
-  writePopup,
-  type Store,
-} from "./storage.ts";
+import { closePushNotifications, endPushOfOthers, removePushTokens } from "./push.ts";
+import { loginKey, readLogin, writeLogin, writePopup } from "./storage.ts";
+import { forgetKey, removeAllData, removePlainData, rescuePlainData, UserData } from "./userdata.ts";
+import type { UserStore } from "./userstore.ts";
 
 /** The milliseconds after which the elements report a slow start. */
 const patience = 4000;
@@ -92,7 +85,7 @@ class Session {
   user = "";
 
   /** The drafts of the user. A logout removes them. */
-  storage!: Store;
+  storage!: UserStore;
 
   /** The files of the drafts and of the unsent messages. */
   files!: LocalFiles;
@@ -137,9 +130,6 @@ class Session {
   #confirmation?: Promise<void>; // that has not begun yet
   #reconfiguration?: Promise<void>; // asks for the user of a new configuration
   #failures = 0; // since the mirror was last live
-
-  /** The texts of a session that has ended without a logout; see #end. */
-  #rescued?: { user: string; texts: [string, string][] };
 
   /**
    * Whether the user has logged in with <chat-app>, and not with the
@@ -306,7 +296,7 @@ class Session {
     const { name: user } = await start(client);
 
     const previous = readLogin();
-    if (previous && previous.user !== user) takeTexts(previous.user);
+    if (previous && previous.user !== user) removePlainData(previous.user);
     writeLogin({ user, token: client.token });
     await this.#connect();
   }
@@ -381,6 +371,10 @@ class Session {
       this.#flush(); // a hidden page gets no frames
       if (!document.hidden && this.client) this.#catchUp();
     });
+    // Back can bring the page as it was, although its login has ended since.
+    addEventListener("pageshow", ({ persisted }) => {
+      if (persisted && this.state === "open") this.reconnect();
+    });
     addEventListener("focus", this.notify); // see hasAttention
     addEventListener("storage", ({ key }) => {
       if (key === loginKey || key === null) this.#followLogin();
@@ -437,7 +431,7 @@ class Session {
       if (signal.aborted) return;
       if (!user) return this.#close("loggedOut");
 
-      if (this.user && this.user !== user) takeTexts(this.user);
+      if (this.user && this.user !== user) removePlainData(this.user);
       // Otherwise a new cookie would send this user's messages as another user.
       this.client = new Client({ ...this.#configuration, user });
       this.#open(user, signal);
@@ -464,18 +458,14 @@ class Session {
   }
 
   #open(user: string, signal: AbortSignal) {
+    const data = new UserData(user, signal);
+    const { storage, files, unlock: onStorageKey } = data;
     this.user = user;
-    this.storage = localStore(user, signal);
-
-    const rescued = this.#rescued?.user === user ? this.#rescued.texts : [];
-    for (const [key, text] of rescued) this.storage.setItem(key, this.storage.getItem(key) ?? text);
-    this.#rescued = undefined;
-
-    const files = new LocalFiles(user, this.storage, signal);
+    this.storage = storage;
     this.files = files;
 
-    const { storage, upload, completeText } = this;
-    const mirror = new Mirror(this.client, { user, storage, upload, completeText, collapsesRuns: true });
+    const { upload, completeText } = this;
+    const mirror = new Mirror(this.client, { user, storage, onStorageKey, upload, completeText, collapsesRuns: true });
     const limiter = new DrawLimiter(mirror, this.notify);
     let cluster: string | undefined;
     let isAccepted = false;
@@ -485,7 +475,7 @@ class Session {
       cluster = mirror.checkpoint?.cluster;
       if (!isAccepted && mirror.state !== "loading" && mirror.state !== "ended") {
         isAccepted = true;
-        this.#displaceOthers();
+        this.#displaceOthers(data);
       }
 
       files.removeUnusedSoon();
@@ -506,23 +496,16 @@ class Session {
    * wait until a node has accepted the user. Otherwise an old tab, whose
    * configuration names an earlier user, would displace the present one.
    */
-  #displaceOthers() {
-    void this.files.removeOthers();
+  #displaceOthers(data: UserData) {
+    data.removeOthers();
     void endPushOfOthers(this.user);
     this.#tabs?.postMessage({ user: this.user, isPresent: true } satisfies TabMessage);
   }
 
-  /**
-   * #end handles the end of the mirror.
-   *
-   * The nodes do not say whether a session has expired, or whether its user has
-   * ended it because the device is lost. So the drafts leave the storage in
-   * both cases, but this tab keeps them in memory for the next login of the
-   * same user. The drafts of a user of the application stay, because its login
-   * usually loads another page.
-   */
+  /** #end handles the end of the mirror. */
   #end(err: unknown) {
     this.#close("loggedOut", err);
+    if (reason(err) === "UNAUTHENTICATED") forgetKey();
     if (!this.#token || !["UNAUTHENTICATED", "ACCOUNT_DISABLED"].includes(reason(err))) return;
 
     const login = readLogin();
@@ -538,8 +521,8 @@ class Session {
       return;
     }
 
-    this.#rescued = { user: this.user, texts: takeTexts(this.user) };
-    removeStoredFiles(this.user);
+    rescuePlainData(this.user);
+    void closePushNotifications(this.user);
     this.#token = "";
     writeLogin();
   }
@@ -550,19 +533,17 @@ class Session {
     const login = readLogin();
     if ((login?.token ?? "") === this.#token) return;
 
-    // This tab may have written a draft since the other tab removed them.
-    if (this.#token && login?.user !== this.user) this.#forget(this.user);
+    // This tab may have written a draft since the other tab removed them. A
+    // logout, which also removes encrypted data, comes with a TabMessage.
+    if (this.#token && login?.user !== this.user) this.#forget(this.user, removePlainData);
     if (login) this.reconnect();
   }
 
   /** #forget ends the session, and removes the data of a user, or of all. */
-  #forget(user: string) {
+  #forget(user: string, removeData = removeAllData) {
     this.#close("loggedOut");
-    forgetFiles(user);
-    if (user) takeTexts(user);
-    else removeAllTexts();
+    removeData(user);
     this.#token = "";
-    this.#rescued = undefined;
     writePopup();
 
     // The next element that enters must not log the same user in again.

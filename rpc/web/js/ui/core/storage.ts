@@ -1,51 +1,5 @@
-/** Store holds texts of one user on this device. All tabs share them. */
-export interface Store extends Pick<Storage, "getItem" | "setItem" | "removeItem"> {
-  /** keys returns the keys of all texts. */
-  keys(): string[];
-}
-
-/**
- * localStore returns the part of localStorage that belongs to a user. If the
- * browser forbids the storage or if it is full, the store loses the texts, and
- * throws no error.
- *
- * A timer may write a draft after the logout has removed it. So the store
- * changes nothing after the signal has aborted.
- */
-export function localStore(user: string, signal?: AbortSignal): Store {
-  const prefix = `chat ${encodeURIComponent(user)} `;
-  const change = (access: () => void) => {
-    if (!signal?.aborted) attempt(access);
-  };
-
-  return {
-    getItem: (key) => attempt(() => localStorage.getItem(prefix + key)) ?? null,
-    setItem: (key, text) => change(() => localStorage.setItem(prefix + key, text)),
-    removeItem: (key) => change(() => localStorage.removeItem(prefix + key)),
-    keys: () => allKeys().flatMap((key) => (key.startsWith(prefix) ? key.slice(prefix.length) : [])),
-  };
-}
-
-/** takeTexts removes the texts of a user, and returns them with their keys. */
-export function takeTexts(user: string): [string, string][] {
-  const store = localStore(user);
-  return store.keys().map((key) => {
-    const text = store.getItem(key) ?? "";
-    store.removeItem(key);
-    return [key, text];
-  });
-}
-
-/** usersWithTexts returns the users who have texts on this device. */
-export function usersWithTexts(): string[] {
-  const encoded = new Set(allKeys().flatMap((key) => /^chat (\S+) /.exec(key)?.[1] ?? []));
-  return [...encoded].flatMap((user) => attempt(() => decodeURIComponent(user)) ?? []);
-}
-
-/** removeAllTexts removes the texts of all users. */
-export function removeAllTexts() {
-  for (const key of allKeys()) if (/^chat \S+ /.test(key)) localStorage.removeItem(key);
-}
+// This file has the items of the storage that are readable without a storage key.
+// texts.ts has those of a user.
 
 /** Login is the session of a user who has logged in with <chat-app>. */
 export interface Login {
@@ -116,9 +70,11 @@ export function writePopup(popup?: OpenPopup) {
   );
 }
 
-const allKeys = () => attempt(() => Object.keys(localStorage)) ?? [];
+/** allKeys returns the keys of localStorage, including those of the application. */
+export const allKeys = () => attempt(() => Object.keys(localStorage)) ?? [];
 
-function attempt<T>(access: () => T): T | undefined {
+/** attempt returns undefined if an access to the storage throws an error. */
+export function attempt<T>(access: () => T): T | undefined {
   try {
     return access();
   } catch {

@@ -1,0 +1,98 @@
+import { attempt } from "./storage.ts";
+import { encryptedTexts, plainTexts, type Texts } from "./texts.ts";
+
+/**
+ * UserStore holds the texts of the user of a session. They are encrypted with a
+ * key that only a node knows, so nobody can read them after the login has ended.
+ * Until the key has arrived, the store is empty, and acts as if it were full.
+ *
+ * A timer may write a draft after the logout has removed it. So the store
+ * changes nothing after the signal has aborted.
+ */
+export class UserStore implements Texts {
+  /** The storage key of the account, unless the cluster has none. */
+  key?: Uint8Array;
+
+  #user: string;
+  #signal: AbortSignal;
+  #texts?: Texts;
+
+  /** The places of texts that have yet to move to #texts, by their names. */
+  #sources = new Map<string, Texts[]>();
+
+  constructor(user: string, signal: AbortSignal) {
+    this.#user = user;
+    this.#signal = signal;
+  }
+
+  get isLocked(): boolean {
+    return !this.#texts;
+  }
+
+  /**
+   * unlock makes the texts available, and takes over those without a key. After
+   * a restore or a move, the account can have another key than before. The texts
+   * of that previous key are taken over, too.
+   */
+  unlock(key?: Uint8Array, previousKey = this.key) {
+    const textsOf = (key?: Uint8Array) => (key ? encryptedTexts(this.#user, key) : plainTexts(this.#user));
+    this.key = key;
+    this.#texts = textsOf(key);
+
+    const sources = [];
+    if (key) sources.push(textsOf());
+    if (previousKey && String(previousKey) !== String(key)) sources.push(textsOf(previousKey));
+
+    this.#sources.clear();
+    for (const source of sources) {
+      for (const name of source.keys()) this.#sources.set(name, [...(this.#sources.get(name) ?? []), source]);
+    }
+    for (const name of [...this.#sources.keys()]) this.setItem(name, this.getItem(name) ?? "");
+  }
+
+  keys(): string[] {
+    return [...new Set([...(this.#texts?.keys() ?? []), ...this.#sources.keys()])];
+  }
+
+  getItem(name: string): string | null {
+    const sources = this.#sources.get(name) ?? [];
+    return sources.reduce((text, source) => merge(text, source.getItem(name)), this.#texts?.getItem(name) ?? null);
+  }
+
+  /** If the storage is full, a text stays at its source, so that it is not lost. */
+  setItem(name: string, text: string) {
+    if (this.#signal.aborted) return;
+    this.#texts?.setItem(name, text);
+    if (this.#texts?.getItem(name) === text) this.#removeFromSources(name);
+  }
+
+  removeItem(name: string) {
+    if (this.#signal.aborted) return;
+    this.#texts?.removeItem(name);
+    this.#removeFromSources(name);
+  }
+
+  #removeFromSources(name: string) {
+    for (const source of this.#sources.get(name) ?? []) source.removeItem(name);
+    this.#sources.delete(name);
+  }
+}
+
+/**
+ * merge combines two versions of a text. A tab without the key keeps its own
+ * outbox and journal, whose entries all count. Of two drafts, the newer one wins.
+ */
+function merge(text: string | null, other: string | null): string | null {
+  if (text === null || other === null) return text ?? other;
+
+  const [a, b] = [text, other].map((json) => attempt(() => JSON.parse(json)));
+  if (Array.isArray(a) && Array.isArray(b)) return JSON.stringify(union(a, b));
+  if ([a?.changes, a?.ended, b?.changes, b?.ended].every(Array.isArray)) {
+    return JSON.stringify({ changes: union(a.changes, b.changes), ended: [...a.ended, ...b.ended] });
+  }
+  return b?.time > a?.time ? other : text;
+}
+
+type Entry = { id?: string } | null;
+
+const union = (a: Entry[], b: Entry[]) => [...a, ...b.filter((entry) => !a.some((known) => known?.id === entry?.id))];
