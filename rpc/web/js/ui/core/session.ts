@@ -1,20 +1,24 @@
 import { Client, Mirror, Operation, reason, retryable, type Account, type Settings } from "chat-client";
 import type { Event as ChatEvent, MirrorOptions } from "chat-client";
 import { isBrowser } from "./browser.ts";
+import { ClusterSettings } from "./clustersettings.ts";
 import type { Configuration } from "./configuration.ts";
+import { retryDelay, sleep } from "./delays.ts";
 import { DrawLimiter } from "./events.ts";
 import type { LocalFiles } from "./localfiles.ts";
-import { endSession, planLogout, resumeLogouts } from "./logouts.ts";
-import { closePushNotifications, endPushOfOthers, removePushTokens } from "./push.ts";
-import { loginKey, readLogin, writeLogin, writePopup } from "./storage.ts";
+import { announceReplacement, loginKey, readLogin, timeToReplacement, writeLogin } from "./login.ts";
+import { beginLogout, resumeLogouts } from "./logouts.ts";
+import { closePushNotifications, endPushOfOthers } from "./push.ts";
+import { Redraws } from "./redraws.ts";
+import { writePopup } from "./storage.ts";
+import { followTabs, tellTabs, type TabMessage } from "./tabs.ts";
 import { forgetKey, removeAllData, removePlainData, rescuePlainData, UserData } from "./userdata.ts";
 import type { UserStore } from "./userstore.ts";
 
+export { retryDelay, sleep };
+
 /** The milliseconds after which the elements report a slow start. */
 const patience = 4000;
-
-/** The milliseconds for which a tab waits for a call, its own or that of another. */
-const maxCallTime = 35_000;
 
 /**
  * The milliseconds after a logout at which the session asks for its user again.
@@ -28,33 +32,6 @@ const checksAfterLogout = [1000, 4000, 15_000];
  * about ten minutes.
  */
 const maxCookieRetries = 20;
-
-/**
- * The milliseconds after which a quiet page is drawn again. Only that makes the
- * mirror replace old profiles, such as that of a renamed or erased account.
- */
-const redrawInterval = 60_000;
-
-/** The milliseconds after which a logout continues in the background. */
-const logoutTimeout = 3000;
-
-/** The milliseconds for which a logout waits for the removal of a push token. */
-const removalTimeout = 3000;
-
-/**
- * sleep waits for some milliseconds. Unlike the sleep of the client, it does not
- * end early when the network or the page returns, so it can serve as a timeout.
- */
-export const sleep = (ms?: number) => new Promise<undefined>((resolve) => setTimeout(resolve, ms));
-
-/** retryDelay returns the milliseconds to wait after a number of failures. */
-export const retryDelay = (failures: number) => Math.min(1000 * 2 ** failures, 30_000) * (1 + Math.random() / 2);
-
-/** The channel on which the tabs send each other a TabMessage. */
-const tabChannel = "chat users";
-
-/** TabMessage says that a user has opened the chat, or else has logged out. */
-type TabMessage = { user: string; isPresent?: boolean };
 
 /**
  * Session is the connection that all elements of a page share. It starts when
@@ -100,7 +77,9 @@ class Session {
    * The settings of the cluster, or undefined until they are loaded. The
    * elements work without them, because the nodes check their limits anyway.
    */
-  settings?: Settings;
+  get settings(): Settings | undefined {
+    return this.#cluster.response?.settings;
+  }
 
   /** These functions are called while the storage still accepts changes. */
   readonly beforeClose = new Set<() => void>();
@@ -109,23 +88,27 @@ class Session {
   readonly onEvent = new Set<(event: ChatEvent) => void>();
 
   /** What a message can contain, or undefined until the settings are loaded. */
-  limits?: { maxTextBytes: number; maxAttachments: number; storesFiles: boolean };
+  get limits(): { maxTextBytes: number; maxAttachments: number; storesFiles: boolean } | undefined {
+    return this.#cluster.response;
+  }
 
   /** Whether users create rooms, open direct rooms and invite. */
-  usersStartConversations = false;
+  get usersStartConversations(): boolean {
+    return !!this.#cluster.response?.usersStartConversations;
+  }
 
   /** Whether users create and join public rooms. */
-  publicRooms = false;
+  get publicRooms(): boolean {
+    return !!this.#cluster.response?.publicRooms;
+  }
 
   #configuration: Configuration = {};
-  #listeners = new Set<() => void>();
+  #redraws = new Redraws();
+  #cluster = new ClusterSettings(() => this.#followSettings());
   #isStarted = false;
-  #isPlanned = false;
   #isLate = false;
-  #hasHostAccounts = false;
   #closed = new AbortController(); // ends the work of the last #connect
   #token = ""; // of the stored login that this tab uses
-  #tabs?: BroadcastChannel;
   #closings = 0; // counts the calls of #close
   #confirmation?: Promise<void>; // that has not begun yet
   #reconfiguration?: Promise<void>; // asks for the user of a new configuration
@@ -175,6 +158,10 @@ class Session {
     return usesCookie && !!this.user && !!this.error && this.#failures < maxCookieRetries;
   }
 
+  get #hasHostAccounts() {
+    return !!this.#cluster.response?.hostAccounts;
+  }
+
   get #usesLogins() {
     return !this.#configuration.user && !this.#configuration.token;
   }
@@ -191,23 +178,11 @@ class Session {
 
   /** observe is like subscribe, but does not start the session. */
   observe(listener: () => void): () => void {
-    this.#listeners.add(listener);
-    return () => void this.#listeners.delete(listener);
+    return this.#redraws.add(listener);
   }
 
   /** notify lets all elements draw themselves again. */
-  readonly notify = () => {
-    if (this.#isPlanned || !this.#listeners.size || !isBrowser) return;
-    this.#isPlanned = true;
-    if (document.hidden) setTimeout(this.#flush);
-    else requestAnimationFrame(this.#flush);
-  };
-
-  #flush = () => {
-    if (!this.#isPlanned) return;
-    this.#isPlanned = false;
-    for (const listener of this.#listeners) listener();
-  };
+  readonly notify = () => this.#redraws.plan();
 
   /**
    * confirmUser is called by each element that enters the page. A single-page
@@ -301,24 +276,12 @@ class Session {
     await this.#connect();
   }
 
-  /**
-   * replaceToken runs a call that replaces the token of the client. The nodes
-   * may reject the old token in other tabs before this tab has the new one. So
-   * the stored login first tells those tabs to wait.
-   */
+  /** replaceToken runs a call that replaces the token of the client, in all tabs. */
   async replaceToken(call: () => Promise<unknown>) {
     const { client, user } = this;
-    const token = this.#token;
-    const announce = () => {
-      if (readLogin()?.token === token) writeLogin({ user, token, replacedUntil: Date.now() + maxCallTime });
-    };
-
-    announce();
-    const timer = setInterval(announce, maxCallTime / 3);
     try {
-      await call();
+      await announceReplacement({ user, token: this.#token }, call);
     } finally {
-      clearInterval(timer);
       if (client === this.client && readLogin()?.token === this.#token) {
         this.#token = client.token;
         writeLogin({ user, token: this.#token });
@@ -334,23 +297,10 @@ class Session {
     const login = this.#usesLogins ? readLogin() : undefined;
     const user = login?.user || this.user || this.#configuration.user || "";
 
-    const options = login ? { ...this.#configuration, token: login.token } : this.#configuration;
-    const removal = removePushTokens(() => new Client(options), this.client?.pushToken);
-    if (login) {
-      writeLogin(); // which makes room for the token in a full storage
-      planLogout(login.token);
-    }
+    const ended = beginLogout(this.#configuration, login?.token, this.client?.pushToken);
     this.#forget(user);
-
-    const channel = this.#tabs ?? new BroadcastChannel(tabChannel);
-    channel.postMessage({ user } satisfies TabMessage);
-    if (!this.#tabs) channel.close();
-
-    if (!login) return removal;
-
-    // The removal needs the session.
-    await Promise.race([removal, sleep(removalTimeout)]);
-    await Promise.race([endSession(options, login.token), sleep(logoutTimeout)]);
+    tellTabs({ user });
+    await ended;
   }
 
   /** start connects to the chat, unless the session has started already. */
@@ -363,25 +313,18 @@ class Session {
       if (!this.client) void this.#connect();
     });
 
-    setInterval(() => {
-      if (!document.hidden) this.notify();
-    }, redrawInterval);
-
+    this.#redraws.start();
     document.addEventListener("visibilitychange", () => {
-      this.#flush(); // a hidden page gets no frames
       if (!document.hidden && this.client) this.#catchUp();
     });
     // Back can bring the page as it was, although its login has ended since.
     addEventListener("pageshow", ({ persisted }) => {
       if (persisted && this.state === "open") this.reconnect();
     });
-    addEventListener("focus", this.notify); // see hasAttention
     addEventListener("storage", ({ key }) => {
       if (key === loginKey || key === null) this.#followLogin();
     });
-
-    this.#tabs = new BroadcastChannel(tabChannel);
-    this.#tabs.onmessage = ({ data }) => this.#followTab(data);
+    followTabs((message) => this.#followTab(message));
   }
 
   /** #followTab handles a change of the user in another tab. */
@@ -499,7 +442,7 @@ class Session {
   #displaceOthers(data: UserData) {
     data.removeOthers();
     void endPushOfOthers(this.user);
-    this.#tabs?.postMessage({ user: this.user, isPresent: true } satisfies TabMessage);
+    tellTabs({ user: this.user, isPresent: true });
   }
 
   /** #end handles the end of the mirror. */
@@ -511,7 +454,7 @@ class Session {
     const login = readLogin();
     if (login?.token !== this.#token) return this.#followLogin();
 
-    const wait = Math.min((login.replacedUntil ?? 0) - Date.now(), maxCallTime);
+    const wait = timeToReplacement(login);
     if (wait > 0) {
       this.#close("starting");
       const closed = this.#closed;
@@ -588,25 +531,17 @@ class Session {
     }
   }
 
-  async #loadSettings() {
+  #loadSettings() {
     const closed = this.#closed;
-    const response = await this.client.cluster.getSettings({}).catch((err) => {
-      if (!retryable(err) || this.settings) return;
-      setTimeout(() => {
-        if (closed === this.#closed) void this.#loadSettings();
-      }, 1000);
-    });
-    if (!response || closed !== this.#closed) return;
+    const isCurrent = () => closed === this.#closed;
+    return this.#cluster.load(() => this.client, isCurrent);
+  }
 
-    this.settings = response.settings;
-    this.limits = response;
-    this.usersStartConversations = response.usersStartConversations;
-    this.publicRooms = response.publicRooms;
-    this.#hasHostAccounts = response.hostAccounts;
+  #followSettings() {
     this.notify();
 
     // The login is from another program that has had the same address.
-    if (response.hostAccounts && this.#token) {
+    if (this.#hasHostAccounts && this.#token) {
       writeLogin();
       this.reconnect();
     }

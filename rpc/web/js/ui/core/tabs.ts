@@ -1,0 +1,21 @@
+// The tabs of a browser tell each other when their user changes.
+
+/** TabMessage says that a user has opened the chat, or else has logged out. */
+export type TabMessage = { user: string; isPresent?: boolean };
+
+const channelName = "chat users";
+
+let channel: BroadcastChannel | undefined;
+
+/** followTabs passes the messages of the other tabs to a listener. */
+export function followTabs(listener: (message: TabMessage) => void) {
+  channel = new BroadcastChannel(channelName);
+  channel.onmessage = ({ data }) => listener(data);
+}
+
+/** tellTabs also works on a page that does not follow the other tabs. */
+export function tellTabs(message: TabMessage) {
+  const sender = channel ?? new BroadcastChannel(channelName);
+  sender.postMessage(message);
+  if (!channel) sender.close();
+}
