@@ -20,6 +20,7 @@ import { summarize } from "../message/message.ts";
 import { displayName, hasID, isolate, listNames, nameText, senderName } from "../core/person.ts";
 import { covers } from "../message/rows.ts";
 import { showProgress } from "../widgets/progress.ts";
+import { renderStop } from "./stop.ts";
 import { addressee, blockedPartner, isDirect, maySend, parentRoom } from "../core/room.ts";
 import { excess, pause, saveEdit, send, trim } from "./sending.ts";
 import { session } from "../core/session.ts";
@@ -328,6 +329,7 @@ export class Composer extends ChatElement implements ComposerElement {
     const phrase = typing.length > 1 ? "areTyping" : "isTyping";
     const who = typing.length ? t(phrase, { names: listNames(typing) }) : "";
     return html`<div class="status"><span class="typing ellipsis" part="typing">${who}</span>
+      ${renderStop(this, this.key)}
       <span class="pause ellipsis" id="${this.#id}-pause">${count ? describePause(count) : ""}</span></div>`;
   }
 

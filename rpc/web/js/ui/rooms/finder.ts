@@ -3,7 +3,7 @@ import { css, html, nothing, type PropertyValues } from "lit";
 import { keyed } from "lit/directives/keyed.js";
 import { renderAddition } from "../message/addition.ts";
 import { ask } from "../widgets/dialog.ts";
-import { hasDirectory, ignoreRejection } from "../core/directory.ts";
+import { hasDirectory, ignoreRejection, toPattern } from "../core/directory.ts";
 import { ChatElement, define, navigate } from "../core/element.ts";
 import { explain } from "../core/errors.ts";
 import { icon, iconButton, type Icon } from "../core/icons.ts";
@@ -12,6 +12,7 @@ import { displayName, isGuest, isolate, renderAvatar, renderName } from "../core
 import { namePauseMs } from "../widgets/pages.ts";
 import { showProgress } from "../widgets/progress.ts";
 import { parentRoom, renderSign, renderTitle, title, uniqueName, withRoomName } from "../core/room.ts";
+import { OwnRooms } from "./archive.ts";
 import { mayStart } from "./roomlist.ts";
 import { showSearch } from "./search.ts";
 import { operation, session } from "../core/session.ts";
@@ -75,6 +76,7 @@ export class Finder extends ChatElement {
   `;
 
   #search = new AbortController();
+  #own = new OwnRooms();
 
   disconnectedCallback() {
     super.disconnectedCallback();
@@ -128,6 +130,7 @@ export class Finder extends ChatElement {
         old?.nextAccounts === "" || isArchive
           ? undefined
           : accounts.listAccounts({ ...request, pageToken: old?.nextAccounts }, { signal }).catch(ignoreRejection),
+        !this.listing && this.#own.load().catch(ignoreRejection),
       ]);
       if (signal.aborted || old !== this.found) return;
 
@@ -147,9 +150,15 @@ export class Finder extends ChatElement {
     }
   }
 
-  /** Users copy names together with the signs that the elements show. */
   get #pattern() {
-    return this.text.replace(/^[@＠#](?=.)/, "");
+    return toPattern(this.text);
+  }
+
+  /** Whether the user already has a room whose title is the text. */
+  get #hasOwnRoom() {
+    const rooms = [...session.mirror.rooms.map((r) => r.room), ...this.#own.archived];
+    const wanted = fold(this.#pattern);
+    return rooms.some((room) => !room.peer && fold(room.displayName || room.name) === wanted);
   }
 
   get #hasMore() {
@@ -163,7 +172,6 @@ export class Finder extends ChatElement {
     const note = results.length ? "" : this.#describeEmptyList();
 
     const values = { text: isolate(text) };
-    const { mirror } = session;
     const searchMessages = () => {
       const list = this.closest("chat-rooms")!;
       const roomId = parentRoom(this.roomKey)?.id ?? "";
@@ -171,7 +179,7 @@ export class Finder extends ChatElement {
       showSearch(list, roomId, text);
     };
     const create = () => createRoom(this.closest("chat-rooms")!, text, this.close);
-    const loadRooms = () => mirror.loadRooms().catch((err) => (this.error = explain(err)));
+    const loadOlder = () => showProgress(this, this.#own.loadMore()).then(() => this.requestUpdate());
 
     return html`<div class="heading" part="list-heading">
         <h2>${t(isArchive ? "archivedRooms" : "findResults")}</h2>
@@ -191,8 +199,8 @@ export class Finder extends ChatElement {
         ${this.#hasMore ? renderOffer("down", t("showMoreResults"), () => this.#load()) : nothing}
         ${text ? renderOffer("search", t("findMessages", values), searchMessages) : nothing}
         ${error && !found ? renderOffer("down", t("retry"), () => this.#load()) : nothing}
-        ${text && mirror.hasMoreRooms ? renderOffer("down", t("findOlderRooms"), loadRooms) : nothing}
-        ${text && mayStart() ? renderOffer("plus", t("createNamedRoom", values), create) : nothing}
+        ${text && this.#own.hasMore ? renderOffer("down", t("findOlderRooms"), loadOlder) : nothing}
+        ${text && mayStart() && !this.#hasOwnRoom ? renderOffer("plus", t("createNamedRoom", values), create) : nothing}
       </ul>`;
   }
 
@@ -216,9 +224,12 @@ export class Finder extends ChatElement {
     const { mirror, user } = session;
     const matches = createMatcher(this.#pattern);
     const joined = mirror.rooms.map((r) => r.room).filter((r) => r.role !== MemberRole.INVITED);
-    const own = joined.filter(
-      (r) => matches(namesOf(r)) || rooms.some(({ id }) => id === r.id) || accounts.some(({ name }) => name === r.peer),
-    );
+    const isFound = (r: Room) => rooms.some(({ id }) => id === r.id) || accounts.some(({ name }) => name === r.peer);
+    const active = new Set(joined.map((r) => r.id));
+
+    // The profiles of all archived direct rooms would cost too many calls.
+    const archived = this.#own.archived.filter((r) => !active.has(r.id) && (matches(storedNamesOf(r)) || isFound(r)));
+    const own = [...joined.filter((r) => matches(namesOf(r)) || isFound(r)), ...archived.slice(0, listingSize)];
 
     const others = rooms.filter(({ id }) => !own.some((r) => r.id === id));
     const people = accounts.filter(({ name }) => mayStart() && name !== user && !own.some((r) => r.peer === name));
@@ -237,18 +248,27 @@ export class Finder extends ChatElement {
 
   #renderJoinable(room: Room) {
     const join = () => operation().rooms.joinRoom({ room: { case: "name", value: room.name } });
-    return this.#renderResult(renderSign(room), renderTitle(room), join, html`<span class="tag">${t("join")}</span>`);
+    const tag = html`<span class="tag">${t("join")}</span>`;
+    // The room arrives late, and takes the place of an offer.
+    return this.#renderResult(renderSign(room), renderTitle(room), join, tag, "sudden");
   }
 
   #renderOwn(room: Room) {
-    const label = renderAddition(this, "roomLabel", room);
+    const archived = room.archived && !this.listing ? html`<span class="tag">${t("archived")}</span>` : nothing;
+    const tags = [renderAddition(this, "roomLabel", room), archived];
     return keyed(
       room.id,
-      this.#renderResult(renderSign(room), renderTitle(room), async () => ({ room }), label),
+      this.#renderResult(renderSign(room), renderTitle(room), async () => ({ room }), tags),
     );
   }
 
-  #renderResult(sign: unknown, label: unknown, enter: () => Promise<{ room?: Room }>, tag: unknown = nothing) {
+  #renderResult(
+    sign: unknown,
+    label: unknown,
+    enter: () => Promise<{ room?: Room }>,
+    tag: unknown = nothing,
+    style = "",
+  ) {
     const open = async () => {
       const list = this.closest("chat-rooms")!;
       try {
@@ -260,7 +280,7 @@ export class Finder extends ChatElement {
       }
     };
 
-    return html`<li><button type="button" class="entry result" @click=${() => showProgress(this, open())}>
+    return html`<li class=${style}><button type="button" class="entry result" @click=${() => showProgress(this, open())}>
       ${sign}<span class="label">${label}</span>${tag}
     </button></li>`;
   }
@@ -277,6 +297,8 @@ const renderOffer = (sign: Icon, label: string, run: () => unknown) =>
 /** namesOf returns the names of a room that the elements show. */
 const namesOf = (room: Room) =>
   `${title(room)} ${room.peer ? displayName(session.mirror.profile(room.peer)) : uniqueName(room)}`;
+
+const storedNamesOf = (room: Room) => `${room.displayName} ${room.name} ${room.peer}`;
 
 /** This collator ignores case, accents, strokes, and the kind of kana. */
 const collator = new Intl.Collator("en", { sensitivity: "base" });

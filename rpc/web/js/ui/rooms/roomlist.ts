@@ -25,8 +25,8 @@ import { previewDraft, renderUnsent } from "./unsent.ts";
 /** The number of recent threads that the list shows even if they are read. */
 const recentThreads = 3;
 
-/** The number of rooms that a list without a filter loads without a click. */
-const eagerRooms = 200;
+/** The number of conversations that a list without a filter shows before a click, and adds with each. */
+const roomsPerClick = 200;
 
 /** OpenDetail is the detail of the event "chat-open". */
 export interface OpenDetail {
@@ -274,6 +274,7 @@ export class RoomList extends ChatElement {
 
   #selection = new RoomSelection();
   #listed: MirroredRoom[] = []; // the rooms and threads that pass the filter
+  #maxShown = roomsPerClick;
   #moreRooms = new MoreRooms(this);
 
   constructor() {
@@ -341,7 +342,7 @@ export class RoomList extends ChatElement {
     if (mayStart()) hasDirectory(); // so that the menu knows it in time
 
     // An old favorite or an old match of the filter would otherwise be missing.
-    if (this.filter || mirror.rooms.length < eagerRooms) void this.#moreRooms.load();
+    void this.#moreRooms.load();
   }
 
   #type(e: InputEvent) {
@@ -411,7 +412,8 @@ export class RoomList extends ChatElement {
 
     const invitations = select("invitations");
     const favorites = select("favorites");
-    const others = [...select("conversations"), ...shownThreads].sort(compareRooms);
+    const conversations = [...select("conversations"), ...shownThreads].sort(compareRooms);
+    const others = conversations.filter((r, i) => i < this.#maxShown || this.filter || r.key === current);
 
     // Tab stops at one conversation, and the arrow keys reach the others.
     const all = [...favorites, ...others];
@@ -421,7 +423,10 @@ export class RoomList extends ChatElement {
     const more = (label: string, click: () => unknown) =>
       html`<button type="button" class="button more" @click=${click}>${label}</button>`;
     const toggleThreads = () => (this.showsAllThreads = !this.showsAllThreads);
-    const loadRooms = () => showProgress(this, mirror.loadRooms());
+    const showMore = () => {
+      this.#maxShown += roomsPerClick;
+      this.requestUpdate();
+    };
 
     return [
       renderSection("invitations", invitations, (r) => this.#renderInvitation(r.room)),
@@ -430,7 +435,7 @@ export class RoomList extends ChatElement {
       recent.length < threads.length
         ? more(t(this.showsAllThreads ? "showFewerThreads" : "showAllThreads"), toggleThreads)
         : nothing,
-      mirror.hasMoreRooms ? more(t("showMoreRooms"), loadRooms) : nothing,
+      others.length < conversations.length ? more(t("showMoreRooms"), showMore) : nothing,
     ];
   }
 

@@ -66,7 +66,7 @@ export const admin = {
   adminEraseHint: "This takes a few minutes.",
   adminFileUsage: "files: {size}",
   adminFindAccount: "Search accounts",
-  adminLargestAccounts: "Largest accounts",
+  adminLargestAccounts: "Accounts with the most data",
   adminLastDirect: "Direct messages that no other account can read will be deleted.",
   adminLastMemberOf:
     "The user is the last member of {rooms}. Such a private room is deleted with its messages. From feature level 3, it stays if other people have written there.",

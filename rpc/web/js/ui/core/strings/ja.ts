@@ -451,7 +451,8 @@ export default {
   reportAction: "報告",
   reportLimit: "本日の報告数が上限に達しました。明日もう一度お試しください。",
   reportUserItem: "{name}を報告…",
-  reportUserText: "あなたの名前、この人の最新のメッセージ、その前後のメッセージが管理者に送られます。相手には通知されません。",
+  reportUserText:
+    "あなたの名前、この人の最新のメッセージ、その前後のメッセージが管理者に送られます。相手には通知されません。",
   reportNothing: "この人の最近のメッセージが見つかりません。投稿があったルームのメンバー一覧から報告してください。",
   reportSent: "報告を送信しました",
   blockItem: "{name}さんをブロック…",
