@@ -364,7 +364,7 @@ type FileURL struct {
 	// "chat-file:ID".
 	Uri string `protobuf:"bytes,1,opt,name=uri,proto3" json:"uri,omitempty"`
 	// "files/ID?token=TOKEN", relative to the HTTP handler of any node. For ten
-	// minutes, a session gets the same URL, so that browsers can cache the file.
+	// minutes, a session gets the same URL, so that a page can reuse the file.
 	Url string `protobuf:"bytes,2,opt,name=url,proto3" json:"url,omitempty"`
 	// 10 to 20 minutes after the call. The clock of a device may be wrong, so
 	// clients should ask again ten minutes after their call.

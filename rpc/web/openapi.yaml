@@ -3788,7 +3788,7 @@ definitions:
         type: string
         description: |-
           "files/ID?token=TOKEN", relative to the HTTP handler of any node. For ten
-          minutes, a session gets the same URL, so that browsers can cache the file.
+          minutes, a session gets the same URL, so that a page can reuse the file.
       expireTime:
         type: string
         format: date-time

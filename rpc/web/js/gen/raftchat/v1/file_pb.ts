@@ -201,7 +201,7 @@ export type FileURL = Message<"raftchat.v1.FileURL"> & {
 
   /**
    * "files/ID?token=TOKEN", relative to the HTTP handler of any node. For ten
-   * minutes, a session gets the same URL, so that browsers can cache the file.
+   * minutes, a session gets the same URL, so that a page can reuse the file.
    *
    * @generated from field: string url = 2;
    */
