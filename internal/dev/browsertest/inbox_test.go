@@ -13,6 +13,7 @@ import (
 
 	"github.com/alecthomas/assert/v2"
 
+	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/dev/must"
 	"example.com/chat/rpc/admin"
 	"example.com/chat/rpc/client"
@@ -64,15 +65,14 @@ func TestInbox(t *testing.T) {
 	counts(3, 3)
 }
 
-var closedCases = flag.Int("closed-cases", 0, "run TestInbox_Speed with this number of closed cases")
+var closedCases = flag.Int("closed-cases", 2000, "the number of closed cases in TestInbox_Speed")
 
 // TestInbox_Speed compares two inboxes with 20 members of staff and 100 open
 // cases. One also has closed cases.
 func TestInbox_Speed(t *testing.T) {
+	heavy.OnlyFull(t)
+	pages.enter(t)
 	closed := *closedCases
-	if closed == 0 {
-		t.Skip("pass -closed-cases 100000")
-	}
 	inboxes := []map[string]func(){newInbox(t, 0), newInbox(t, closed)}
 
 	for _, name := range []string{"list in Go", "list over HTTP", "page", "close and reopen in Go"} {
@@ -104,9 +104,13 @@ func newInbox(t *testing.T, closed int) map[string]func() {
 		staff = append(staff, fmt.Sprint("nurse", i))
 	}
 
-	// To save time, nine of ten closed cases are created that way.
+	// To save time, nine of ten closed cases are created that way, without a
+	// message, and with the measured nurse as the only member of staff.
 	addCase := func(key, patient string, isClosed, hasMessage bool) {
-		members := append([]string{patient}, staff...)
+		members := []string{patient, staff[0]}
+		if hasMessage {
+			members = append(members, staff[1:]...)
+		}
 		must.Get(app.EnsureRoom(ctx, admin.Room{Key: key, Members: members, Archived: new(!hasMessage)}))
 		if hasMessage {
 			must.Get(app.PostAs(ctx, patient, client.ToKey(key), client.Draft{Text: "a question"}))
