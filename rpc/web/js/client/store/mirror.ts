@@ -1,49 +1,18 @@
-import { create } from "@bufbuild/protobuf";
-import type { Client, Subscription } from "../api/client.ts";
+import type { Client } from "../api/client.ts";
 import type { Account, Presence } from "../../gen/raftchat/v1/account_pb.ts";
-import type { Event, Signal } from "../../gen/raftchat/v1/event_pb.ts";
-import { TargetSchema, type Message } from "../../gen/raftchat/v1/message_pb.ts";
+import type { Event } from "../../gen/raftchat/v1/event_pb.ts";
+import type { Message } from "../../gen/raftchat/v1/message_pb.ts";
 import type { NotificationSettings } from "../../gen/raftchat/v1/room_pb.ts";
-import { anySignal } from "../base/abort.ts";
-import { clusterOf } from "../base/cursor.ts";
-import { ChatError, reason } from "../base/errors.ts";
-import { sleep } from "../base/sleep.ts";
-import { CheckpointTracker, hasMoved, hasSurvived, type Checkpoint } from "../transport/checkpoint.ts";
-import type { FailoverTransport } from "../transport/transport.ts";
-import { Badge } from "./badge.ts";
-import { listThreads } from "./calls.ts";
-import { ChangeQueue } from "./changequeue.ts";
+import { ChatError } from "../base/errors.ts";
+import { hasMoved, type Checkpoint } from "../transport/checkpoint.ts";
 import type { Change, PendingChange } from "./changes.ts";
-import { MemberMarkers } from "./membermarkers.ts";
-import { MessageLoader } from "./messageloader.ts";
-import { maxSignalMembers, parseThreadKey, toTarget, type MirroredRoom, type OutgoingMessage } from "./mirroredroom.ts";
+import { ClusterFollower } from "./follower.ts";
+import { maxSignalMembers, parseThreadKey, type MirroredRoom, type OutgoingMessage } from "./mirroredroom.ts";
 import type { MirrorOptions } from "./mirroroptions.ts";
-import { Outbox, type Draft, type DraftMentions } from "./outbox.ts";
-import { OwnMarkers } from "./ownmarkers.ts";
-import { Pacer } from "./pacer.ts";
-import { ProfileCache, type Profile } from "./profiles.ts";
-import { RoomEvents } from "./roomevents.ts";
-import { RoomLoader, type FirstPage } from "./roomloader.ts";
-import { RoomStore } from "./roomstore.ts";
-import { SavedMessages } from "./saved.ts";
-import { TaskQueue } from "./tasks.ts";
-import { TypingTracker } from "./typing.ts";
-import { windowSize } from "./window.ts";
-
-/** The milliseconds between two reads of a thread that nothing reports on. */
-const pollInterval = 5000;
-
-/** The milliseconds between two reads of a watched room that is archived. */
-const archivePollInterval = 30_000;
-
-/** The milliseconds between two reads of a growing message without events. */
-const openPollInterval = 1000;
-
-/**
- * After a restore, all clients load their rooms again. Each one first waits for
- * a random part of this many milliseconds.
- */
-const reloadSpread = 500;
+import { MirrorParts } from "./mirrorparts.ts";
+import type { Draft, DraftMentions } from "./outbox.ts";
+import type { Profile } from "./profiles.ts";
+import { watchRoom } from "./watch.ts";
 
 /**
  * Mirror is a local copy of a user's rooms and threads, and of their newest
@@ -108,119 +77,23 @@ export class Mirror {
   rollbacks = 0;
 
   #client: Client;
-  #transport: FailoverTransport;
   #closed = new AbortController();
-  #events?: Subscription;
-  #tracker?: CheckpointTracker;
-  #presences = new Map<string, Presence | undefined>();
-  #connection: "connecting" | "live" | "lost" = "connecting";
-
-  #tasks: TaskQueue;
-  #outbox: Outbox;
-  #onStorageKey: MirrorOptions["onStorageKey"];
-  #changes: ChangeQueue;
-  #store: RoomStore;
-  #pacer: Pacer;
-  #badge: Badge;
-  #typing: TypingTracker;
-  #profiles: ProfileCache;
-  #ownMarkers: OwnMarkers;
-  #memberMarkers: MemberMarkers;
-  #messages: MessageLoader;
-  #rooms: RoomLoader;
-  #roomEvents: RoomEvents;
-  #saved: SavedMessages;
+  #parts: MirrorParts;
+  #follower: ClusterFollower;
 
   /**
    * The constructor starts to load the rooms, and subscribes to the events of
    * the client's session. Call {@link close} to end the subscription.
    */
   constructor(client: Client, o: MirrorOptions) {
-    const { signal } = this.#closed;
     this.#client = client;
-    this.#transport = client.transport as FailoverTransport;
     this.user = o.user;
-    this.#onStorageKey = o.onStorageKey;
-
-    this.#tasks = new TaskQueue(signal);
-    this.#outbox = new Outbox(client, {
-      ...o,
-      visibility: this.#transport.visibility,
-      signal,
-      onChange: (key, sent) => this.#roomEvents.updateOutgoing(key, sent),
-      onWithdraw: (withdrawal, checkpoint) => this.#changes.add(withdrawal, checkpoint),
+    this.#parts = new MirrorParts(client, o, this.#closed.signal, {
+      isBlocked: (user) => this.blocked.includes(user),
+      onMessages: (messages) => this.addProfiles(messages),
+      onFailure: (err) => this.#follower.end(err),
     });
-    this.#changes = new ChangeQueue({
-      ...o,
-      client,
-      visibility: this.#transport.visibility,
-      signal,
-      getRoom: (key) => this.get(key),
-      tasks: this.#tasks,
-      onRoom: (room) => this.#rooms.setRoom(room, false),
-      onChange: (done) => {
-        if (done) this.refresh(done.roomId);
-        if (done?.kind === "save") this.#saved.set(done, !done.remove);
-        this.#store.notify();
-      },
-    });
-    this.#store = new RoomStore(o.user, this.#outbox, (messages) => this.addProfiles(messages), o.collapsesRuns);
-    this.#saved = new SavedMessages(client, this.#tasks, () => this.#store.notify());
-    this.#pacer = new Pacer((key) => this.isLarge(key), signal);
-
-    this.#ownMarkers = new OwnMarkers(client, this.#store, this.#pacer, this.#transport.visibility, signal);
-    this.#badge = new Badge(client, this.#store, signal, { ownMarkers: this.#ownMarkers, pacer: this.#pacer });
-    this.#typing = new TypingTracker(client, (roomId, typing) => this.#store.publish(roomId, { typing }));
-    this.#profiles = new ProfileCache(client, this.#pacer, {
-      listMessages: () => this.#store.listMessages(),
-      reloadNaming: (users) => this.#rooms.reloadNaming(users),
-      onChange: () => this.#store.notify(),
-    });
-    this.#memberMarkers = new MemberMarkers(client, this.#store, this.#tasks, (user) => this.blocked.includes(user));
-
-    this.#messages = new MessageLoader(client, this.#store, this.#tasks, {
-      outbox: this.#outbox,
-      pacer: this.#pacer,
-      recent: Math.min(o.recent || 50, windowSize / 2),
-    });
-    this.#rooms = new RoomLoader(client, this.#store, this.#tasks, {
-      messages: this.#messages,
-      memberMarkers: this.#memberMarkers,
-      ownMarkers: this.#ownMarkers,
-      pacer: this.#pacer,
-      pageSize: o.rooms || 50,
-      onFailure: (err) => this.#end(err),
-    });
-    this.#roomEvents = new RoomEvents(this.#store, {
-      rooms: this.#rooms,
-      messages: this.#messages,
-      memberMarkers: this.#memberMarkers,
-      outbox: this.#outbox,
-      badge: this.#badge,
-      typing: this.#typing,
-      profiles: this.#profiles,
-    });
-
-    // No event tells an invited user that the room is deleted.
-    const { onMissingRoom, session, trackers } = this.#transport;
-    const check = (roomId: string) => {
-      if (this.get(roomId)) this.#rooms.reload(roomId);
-    };
-    onMissingRoom.add(check);
-
-    // The unsent messages and the read markers must not go out as another user.
-    const checkLogin = (account: string) => {
-      if (account !== this.user) this.#end(new ChatError("UNAUTHENTICATED", "this client has logged out"));
-    };
-    session.onLogin.add(checkLogin);
-
-    signal.addEventListener("abort", () => {
-      onMissingRoom.delete(check);
-      session.onLogin.delete(checkLogin);
-      trackers.delete(this.#tracker!);
-    });
-
-    this.#run().catch((err) => this.#end(err));
+    this.#follower = new ClusterFollower(client, o, this.#closed, this.#parts, this);
   }
 
   /**
@@ -228,14 +101,14 @@ export class Mirror {
    * the listener is the event that caused the change, if there is one. The
    * result of subscribe is a function that removes the listener.
    */
-  readonly subscribe = (listener: (event?: Event) => void): (() => void) => this.#store.subscribe(listener);
+  readonly subscribe = (listener: (event?: Event) => void): (() => void) => this.#parts.store.subscribe(listener);
 
   /**
    * The active rooms of the user that are loaded, including the rooms to which
    * the user is invited. The room with the newest message is first.
    */
   get rooms(): readonly MirroredRoom[] {
-    return this.#store.rooms;
+    return this.#parts.store.rooms;
   }
 
   /**
@@ -244,12 +117,12 @@ export class Mirror {
    * those that are not loaded. See RoomService.GetUnreadCount.
    */
   get unread(): number {
-    return this.#badge.count(this.hasMoreRooms);
+    return this.#parts.badge.count(this.hasMoreRooms);
   }
 
   /** Whether {@link loadRooms} may find further rooms. */
   get hasMoreRooms(): boolean {
-    return this.#rooms.hasNextPage;
+    return this.#parts.rooms.hasNextPage;
   }
 
   /**
@@ -258,7 +131,7 @@ export class Mirror {
    * may then be called again.
    */
   loadRooms(): Promise<void> {
-    return this.#rooms.loadNextPage();
+    return this.#parts.rooms.loadNextPage();
   }
 
   /**
@@ -267,8 +140,8 @@ export class Mirror {
    * {@link MirroredRoom.root} of each thread in the background.
    */
   get threads(): readonly MirroredRoom[] {
-    this.requestRoots(this.#store.threads);
-    return this.#store.threads;
+    this.requestRoots(this.#parts.store.threads);
+    return this.#parts.store.threads;
   }
 
   /**
@@ -278,7 +151,7 @@ export class Mirror {
    * @internal
    */
   peekThreads(): readonly MirroredRoom[] {
-    return this.#store.threads;
+    return this.#parts.store.threads;
   }
 
   /**
@@ -287,7 +160,7 @@ export class Mirror {
    * @internal
    */
   requestRoots(threads: readonly MirroredRoom[]) {
-    this.#rooms.requestRoots(threads);
+    this.#parts.rooms.requestRoots(threads);
   }
 
   /**
@@ -295,7 +168,7 @@ export class Mirror {
    * Room.id. It returns undefined if the mirror has no such room.
    */
   get(key: string): MirroredRoom | undefined {
-    return this.#store.get(key);
+    return this.#parts.store.get(key);
   }
 
   /**
@@ -309,7 +182,7 @@ export class Mirror {
    * {@link send} or {@link hasSurvived}.
    */
   get checkpoint(): Checkpoint | undefined {
-    return this.#tracker?.checkpoint;
+    return this.#follower.checkpoint;
   }
 
   /**
@@ -318,10 +191,7 @@ export class Mirror {
    * message. It makes a call, and waits while the cluster cannot be reached.
    */
   hasSurvived(checkpoint: Checkpoint, key: string, seq: bigint): Promise<boolean> {
-    if (hasMoved(checkpoint, this.checkpoint)) return Promise.resolve(false);
-
-    const named = { target: create(TargetSchema, toTarget(key)), replyTo: seq };
-    return this.#tasks.retry(() => hasSurvived(this.#transport, checkpoint, named));
+    return this.#follower.hasSurvived(checkpoint, key, seq);
   }
 
   /**
@@ -334,7 +204,7 @@ export class Mirror {
     const loaded = this.rooms.find(({ room }) => room.key && room.key === roomKey);
     if (loaded) return loaded.key;
 
-    const { room } = await this.#tasks.retry(() => this.#client.rooms.getRoom({ roomKey }));
+    const { room } = await this.#parts.tasks.retry(() => this.#client.rooms.getRoom({ roomKey }));
     return room!.id;
   }
 
@@ -351,7 +221,7 @@ export class Mirror {
    * too, and load no pictures from foreign servers without avatarFromHost.
    */
   profile(user: string, { picture = true } = {}): Profile | undefined {
-    return user === this.user ? this.account : this.#profiles.get(user, picture);
+    return user === this.user ? this.account : this.#parts.profiles.get(user, picture);
   }
 
   /**
@@ -359,8 +229,8 @@ export class Mirror {
    * has just read with the client, such as the results of a search.
    */
   addProfiles(messages: readonly Message[]) {
-    this.#profiles.add(messages);
-    this.#tracker?.add(messages);
+    this.#parts.profiles.add(messages);
+    this.#follower.advanceCheckpoint(messages);
   }
 
   /**
@@ -368,7 +238,7 @@ export class Mirror {
    * members.
    */
   isLarge(key: string): boolean {
-    return this.#store.isLarge(key);
+    return this.#parts.store.isLarge(key);
   }
 
   /**
@@ -379,7 +249,7 @@ export class Mirror {
    * object or symbol. In other rooms, each task runs immediately.
    */
   pace(key: string, topic: object | symbol, task: () => unknown) {
-    this.#pacer.run(key, topic, task);
+    this.#parts.pacer.run(key, topic, task);
   }
 
   /**
@@ -387,7 +257,7 @@ export class Mirror {
    * unless the user is in {@link watchPresence}, and a presence has arrived.
    */
   presence(user: string): Presence | undefined {
-    return this.#presences.get(user);
+    return this.#follower.presence(user);
   }
 
   /**
@@ -395,9 +265,7 @@ export class Mirror {
    * {@link Subscription.watchPresence} describes the limits.
    */
   watchPresence(users: Iterable<string>) {
-    const presences = new Map([...users].map((user) => [user, this.presence(user)]));
-    this.#events!.watchPresence(presences.keys());
-    this.#presences = presences;
+    this.#follower.watchPresence(users);
   }
 
   /**
@@ -420,50 +288,7 @@ export class Mirror {
    * wait for them, because the event of its root message carries it.
    */
   watch(key: string): () => void {
-    key = this.#store.toKey(key);
-    this.#store.watched.push(key);
-
-    if (this.#store.addThread(key)) this.#rooms.reload(key);
-    else this.#rooms.loadRoot(key);
-
-    const roomId = parseThreadKey(key)?.roomId ?? key;
-    if (roomId && !this.get(roomId) && this.state !== "loading") void this.#rooms.loadOptional(roomId);
-    this.#memberMarkers.reload([key]);
-    this.#store.notify();
-
-    let isWatching = true;
-    const poll = () => {
-      if (!isWatching || this.#closed.signal.aborted) return;
-      if (!this.get(key)?.root) this.#rooms.refreshPaced(key, "replies");
-      setTimeout(poll, pollInterval);
-    };
-    if (roomId !== key) setTimeout(poll, pollInterval);
-
-    const pollOpen = () => {
-      if (!isWatching || this.#closed.signal.aborted) return;
-      this.#messages.reloadOpen(key);
-      setTimeout(pollOpen, openPollInterval);
-    };
-    setTimeout(pollOpen, openPollInterval);
-
-    // A deletion does not make an archived room active.
-    const pollArchived = () => {
-      if (this.get(key)?.room.archived && !this.#transport.visibility.isHidden) this.refresh(key);
-    };
-    const archivePoll = setInterval(pollArchived, archivePollInterval);
-    const stopPoll = () => clearInterval(archivePoll);
-    if (this.#closed.signal.aborted) stopPoll();
-    this.#closed.signal.addEventListener("abort", stopPoll);
-
-    return () => {
-      stopPoll();
-      this.#closed.signal.removeEventListener("abort", stopPoll);
-      if (isWatching) this.#store.watched.splice(this.#store.watched.indexOf(key), 1);
-      isWatching = false;
-      void this.#ownMarkers.send(this.get(key)?.room.id ?? "");
-      if (!this.#store.watched.includes(key)) this.#messages.closeWindow(key);
-      this.#store.removeIfUnused(key);
-    };
+    return watchRoom(this.#parts, key, this.state === "loading");
   }
 
   /**
@@ -472,7 +297,7 @@ export class Mirror {
    * one of their messages.
    */
   refresh(key: string) {
-    this.#rooms.refresh(key);
+    this.#parts.rooms.refresh(key);
   }
 
   /** close ends the subscription. The copy remains readable. */
@@ -489,7 +314,7 @@ export class Mirror {
    * be reached for 30 seconds, and may then be called again.
    */
   loadEarlier(key: string): Promise<void> {
-    return this.#messages.loadEarlier(key);
+    return this.#parts.messages.loadEarlier(key);
   }
 
   /**
@@ -497,7 +322,7 @@ export class Mirror {
    * Above 200 messages, the window drops its oldest ones.
    */
   loadLater(key: string): Promise<void> {
-    return this.#messages.loadLater(key);
+    return this.#parts.messages.loadLater(key);
   }
 
   /**
@@ -505,7 +330,7 @@ export class Mirror {
    * the first unread one, or to its neighbors if the user cannot read it.
    */
   loadAround(key: string, seq: bigint): Promise<void> {
-    return this.#messages.loadAround(key, seq);
+    return this.#parts.messages.loadAround(key, seq);
   }
 
   /**
@@ -514,7 +339,7 @@ export class Mirror {
    * immediately, so that a program can show them below it without a connection.
    */
   loadNewest(key: string): Promise<void> {
-    return this.#messages.loadNewest(key);
+    return this.#parts.messages.loadNewest(key);
   }
 
   /**
@@ -530,7 +355,7 @@ export class Mirror {
    * current at 300 messages.
    */
   markRead(key: string, seq?: bigint) {
-    this.#ownMarkers.markRead(key, seq);
+    this.#parts.ownMarkers.markRead(key, seq);
   }
 
   /**
@@ -556,9 +381,9 @@ export class Mirror {
 
     // A read marker clears the mark, so a pending marker has to go first.
     const marksUnread = change.kind === "settings" && change.settings.markedUnread;
-    const seq = this.#store.markers.get(roomId);
-    const marker = marksUnread ? { seq, sent: this.#ownMarkers.sendLastTime(roomId) } : undefined;
-    return this.#changes.add({ ...change, roomId }, this.checkpoint, marker);
+    const seq = this.#parts.store.markers.get(roomId);
+    const marker = marksUnread ? { seq, sent: this.#parts.ownMarkers.sendLastTime(roomId) } : undefined;
+    return this.#parts.changes.add({ ...change, roomId }, this.checkpoint, marker);
   }
 
   /**
@@ -566,12 +391,12 @@ export class Mirror {
    * earlier visits. Show each failure to the user, and then {@link dismiss} it.
    */
   get changes(): readonly PendingChange[] {
-    return this.#changes.list;
+    return this.#parts.changes.list;
   }
 
   /** withChanges returns a room as it will be after the waiting {@link changes}. */
   withChanges(room: MirroredRoom): MirroredRoom {
-    return this.#changes.preview(room);
+    return this.#parts.changes.preview(room);
   }
 
   /**
@@ -580,7 +405,7 @@ export class Mirror {
    * the background, and the result is false until then.
    */
   isSaved(m: { roomId: string; seq: bigint }): boolean {
-    return this.#saved.has(m, this.changes);
+    return this.#parts.saved.has(m, this.changes);
   }
 
   /**
@@ -589,12 +414,12 @@ export class Mirror {
    * @internal
    */
   requestSaved() {
-    this.#saved.request();
+    this.#parts.saved.request();
   }
 
   /** dismiss removes a change that has failed from {@link changes}. */
   dismiss(change: PendingChange) {
-    this.#changes.dismiss(change);
+    this.#parts.changes.dismiss(change);
   }
 
   /**
@@ -605,7 +430,7 @@ export class Mirror {
    */
   async updateSettings(key: string, settings: Partial<NotificationSettings>): Promise<void> {
     // The mirror may lack the room, for example because it is archived.
-    const roomId = parseThreadKey(key) ? this.#store.require(key).room.id : key;
+    const roomId = parseThreadKey(key) ? this.#parts.store.require(key).room.id : key;
     const { result } = this.#addChange({ kind: "settings", roomId, settings });
     if (await result) return;
 
@@ -621,7 +446,7 @@ export class Mirror {
    */
   sendTyping(key: string) {
     const room = this.get(key)?.room;
-    if (room?.id && room.members <= maxSignalMembers) this.#typing.sendSignal(room.id);
+    if (room?.id && room.members <= maxSignalMembers) this.#parts.typing.sendSignal(room.id);
   }
 
   /**
@@ -644,14 +469,14 @@ export class Mirror {
    * than the current one. A draft from before a move goes to {@link listStranded}.
    */
   send(key: string, draft: Draft, mentions?: Promise<Partial<DraftMentions>>, checkpoint = this.checkpoint) {
-    this.#typing.cancelSignal();
-    if (!hasMoved(checkpoint, this.checkpoint)) key = this.#store.require(key).key;
-    this.#outbox.send(key, draft, mentions, checkpoint);
+    this.#parts.typing.cancelSignal();
+    if (!hasMoved(checkpoint, this.checkpoint)) key = this.#parts.store.require(key).key;
+    this.#parts.outbox.send(key, draft, mentions, checkpoint);
   }
 
   /** resend sends a message with an OutgoingMessage.error again. */
   resend(m: OutgoingMessage) {
-    this.#outbox.resend(m);
+    this.#parts.outbox.resend(m);
   }
 
   /**
@@ -660,7 +485,7 @@ export class Mirror {
    * has arrived already. Until that is sure, the withdrawal is in {@link changes}.
    */
   discard(m: OutgoingMessage) {
-    this.#outbox.discard(m);
+    this.#parts.outbox.discard(m);
   }
 
   /**
@@ -670,180 +495,6 @@ export class Mirror {
    * the user regains the room.
    */
   listStranded(): OutgoingMessage[] {
-    return this.#store.listStranded();
-  }
-
-  /** #run follows one cluster after the other, until the mirror is closed. */
-  async #run() {
-    const { signal } = this.#closed;
-    while (!signal.aborted) {
-      try {
-        await this.#followCluster();
-      } catch (err) {
-        if (reason(err) !== "OTHER_CLUSTER") throw err;
-      }
-      if (signal.aborted) return;
-
-      this.#setLive(false);
-      await sleep(Math.random() * reloadSpread, signal);
-    }
-  }
-
-  /** #followCluster loads the copy, and applies events until a restore. */
-  async #followCluster() {
-    // A stream needs up to four round trips to open, so the rooms do not wait
-    // for it. No change is missing, because the stream starts at the cursor of
-    // the first page, and everything else is read after that page.
-    const page = this.#readFirstPage();
-    const replaced = new AbortController();
-    const load = async () => {
-      await this.#loadAll(await page);
-      this.#tracker!.replaced.signal.addEventListener("abort", () => replaced.abort());
-    };
-    this.#tasks.run(load).catch((err) => this.#end(err));
-
-    this.#events = this.#client.events({
-      cursor: page.then(({ cursor }) => cursor),
-      signal: anySignal(this.#closed.signal, replaced.signal),
-      onLive: (live) => this.#setLive(live),
-      onError: (err) => this.#setError(err),
-      onSignal: (s) => this.#applySignal(s),
-      onStream: () => this.#memberMarkers.reload(this.#store.watched),
-    });
-    this.#events.watchPresence(this.#presences.keys());
-
-    for await (const event of this.#events) {
-      await this.#tasks.run(() => this.#apply(event));
-      this.#store.notify(event);
-    }
-  }
-
-  #apply(event: Event) {
-    const { kind } = event;
-    switch (kind.case) {
-      case "accountChanged":
-        this.account = kind.value;
-        // New privacy settings may hide or show the read markers.
-        return this.#memberMarkers.reload(this.#store.watched);
-      case "blocksChanged":
-        return this.#readFirstPage().then((page) => this.#loadAll(page));
-      case "savedChanged":
-        return this.#saved.expire();
-      case "memberChanged":
-        // The list omits the messages that the user cannot read.
-        if (kind.value.member?.name === this.user) this.#saved.expire();
-        return this.#roomEvents.apply(event);
-      default:
-        return this.#roomEvents.apply(event);
-    }
-  }
-
-  #applySignal({ kind }: Signal) {
-    switch (kind.case) {
-      case "presence":
-        this.#presences.set(kind.value.user, kind.value);
-        return this.#store.notify();
-      case "userSignal":
-        if (kind.value.name === "typing") this.#typing.addUser(kind.value.roomId, kind.value.user);
-        return;
-      case "readMarker":
-        this.#profiles.noteVisit(kind.value.roomId, kind.value.user);
-        return void this.#tasks.run(() => this.#memberMarkers.move(kind.value.roomId, kind.value.user, kind.value.seq));
-    }
-  }
-
-  #setLive(live: boolean) {
-    if (live && this.state !== "ended") this.error = undefined;
-    this.#connection = live ? "live" : "lost";
-    if (this.state === "loading") return;
-
-    this.#setState(this.#connection);
-    if (live) this.#outbox.restore(); // a tab may have closed without a connection
-  }
-
-  #readFirstPage(): Promise<FirstPage> {
-    return this.#tasks.retry(() =>
-      this.#rooms.readFirstPage(this.#closed.signal).catch((err) => {
-        if (this.state === "loading") this.#setError(err);
-        throw err;
-      }),
-    );
-  }
-
-  /**
-   * #loadAll stores the first page of rooms, and reads everything else that the
-   * mirror holds. The mirror needs that at the start, after a restore, and after a
-   * change of the blocked users, which affects all rooms.
-   */
-  async #loadAll(page: FirstPage) {
-    const { accounts } = this.#client;
-    const [threads = [], own, blocked, isRolledBack] = await Promise.all([
-      this.#tasks.retryOptional(() => listThreads(this.#client, "")),
-      this.#tasks.retryOptional(() => accounts.getOwnAccount({})),
-      this.#tasks.retryOptional(() => accounts.listBlockedAccounts({})),
-      this.#isRolledBack(page),
-    ]);
-
-    this.#onStorageKey?.(own?.storageKey);
-    if (isRolledBack) {
-      this.#store.clear();
-      this.rollbacks++;
-    }
-    if (this.#isOtherCluster(page)) this.#enterCluster(clusterOf(page.cursor));
-    this.account = own?.account;
-    this.blocked = blocked?.users ?? [];
-    this.#rooms.setFirstPage(page, threads);
-    this.#rooms.reloadRoots();
-    this.#saved.expire();
-
-    if (this.state === "loading") {
-      if (this.#connection !== "lost") this.error = undefined;
-      this.#setState(this.#connection);
-      this.#outbox.restore();
-    }
-    this.#store.notify();
-  }
-
-  #isOtherCluster({ cursor }: FirstPage): boolean {
-    return this.checkpoint?.cluster !== clusterOf(cursor) || this.#tracker!.replaced.signal.aborted;
-  }
-
-  /** A restore that has kept the newest message of the copy has kept them all. */
-  async #isRolledBack(page: FirstPage): Promise<boolean> {
-    const { checkpoint, newest } = this.#tracker ?? {};
-    if (hasMoved(checkpoint, { cluster: clusterOf(page.cursor) })) return true;
-    if (!newest || !this.#isOtherCluster(page)) return false;
-    return !(await this.hasSurvived(checkpoint!, newest.roomId, newest.seq));
-  }
-
-  /** #enterCluster makes the calls of the client expect another cluster. */
-  #enterCluster(cluster: string) {
-    const { trackers } = this.#transport;
-    trackers.delete(this.#tracker!);
-    this.#tracker = new CheckpointTracker(cluster);
-    this.#tracker.add(this.#store.listMessages());
-    if (!this.#closed.signal.aborted) trackers.add(this.#tracker);
-    this.#badge.expire();
-    this.#outbox.enterCluster(cluster);
-    this.#changes.enterCluster(cluster);
-  }
-
-  #setError(err: unknown) {
-    if (this.#closed.signal.aborted) return;
-    this.error = err;
-    this.#store.notify();
-  }
-
-  #end(err: unknown) {
-    if (this.#closed.signal.aborted) return;
-    this.#closed.abort();
-    this.error = err;
-    this.#setState("ended");
-  }
-
-  #setState(state: Mirror["state"]) {
-    if (state === this.state || this.state === "ended") return;
-    this.state = state;
-    this.#store.notify();
+    return this.#parts.store.listStranded();
   }
 }
