@@ -67,6 +67,7 @@ func TestMove_Versions(t *testing.T) {
 		// A moderator who has left deletes a quote, a root and a reply.
 		quote := must.Get(ann.Send(ctx, client.ToRoom(room), client.Draft{Text: "yes", ReplyTo: shared.Seq}))
 		reply := s.post("sam", client.ToThread(room, replaced.Seq), "reply")
+		must.Do(s.app.EnsureUser(ctx, admin.User{ID: "mod"}))
 		moderator := &adminpb.SetRoleRequest{RoomId: room, User: "mod", Role: chatpb.MemberRole_MEMBER_ROLE_MODERATOR}
 		must.Get(s.app.SetRole(ctx, moderator))
 		time.Sleep(time.Second)
