@@ -321,6 +321,7 @@ func (a adminTest) testDeletion() {
 
 	a.page.choose("[title='Actions for ben']", "Show rooms")
 	a.page.sees(".list .tag", "Owner")
+	a.testLegalHold()
 	a.act("lobby", "Delete room")
 	a.page.sees(".notice", "No rooms")
 }

@@ -242,7 +242,7 @@ export class RoomEvents {
 
     const { name, displayName, topic, avatarUri, avatarFromHost, data, rules, members, hidesAudience } = changed;
     const shared = { name, displayName, topic, avatarUri, avatarFromHost, data, rules, members, hidesAudience };
-    this.#store.update(room.id, { room: { ...room, ...shared } });
+    this.#store.update(room.id, { room: { ...room, ...shared, keepsVersions: changed.keepsVersions } });
 
     // The event may stand for the changes of members.
     this.#memberMarkers.reload([room.id]);

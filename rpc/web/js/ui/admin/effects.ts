@@ -39,7 +39,7 @@ const roomsOf = (view: View, user: string) =>
   });
 
 const endsWithUser = (room: Room) =>
-  room.kind === RoomKind.PRIVATE && !room.key && room.members === 1n && room.role >= READER;
+  room.kind === RoomKind.PRIVATE && !room.key && !room.keepsVersions && room.members === 1n && room.role >= READER;
 
 /** describeRemoval describes the removal or the ban of a member. */
 export async function describeRemoval(view: View, roomId: string, user: string, isBan: boolean) {

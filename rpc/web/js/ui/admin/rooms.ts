@@ -7,6 +7,7 @@ import { ask } from "../widgets/dialog.ts";
 import { PagedList } from "./loader.ts";
 import { roleTag } from "./members.ts";
 import { button, heading, menuButton, row, searchField, tag, when } from "./parts.ts";
+import { recordItem, recordTag } from "./record.ts";
 import { afterDialog, askToChange, changeItem, type Section, type View } from "./section.ts";
 
 /** roomsSection lists all rooms, or the rooms of a user. */
@@ -36,15 +37,17 @@ function renderRoom(view: View, room: Room, reload: () => void) {
   const members = t("memberCount", { count: room.members });
   const deletion = { action: t("deleteRoomAction"), text: t("adminDeleteRoomText", { id, members }), danger: true };
   const menu = menuButton(name, () => [
+    recordItem(view, name, room, reload),
     changeItem(view, name, deletion, (_, admin) => admin.deleteRoom({ roomId: id }).catch(unlessGone).then(reload)),
   ]);
-  if (isDirect(room)) return row(name, [tag(t("adminDirect"))], [id], menu);
+  if (isDirect(room)) return row(name, [tag(t("adminDirect")), recordTag(room)], [id], menu);
 
   return row(
     name,
     [
       when(kind === RoomKind.PRIVATE, tag(t("adminPrivate"))),
       when(room.rules?.guestsAllowed, tag(t("adminAllowsGuests"))),
+      recordTag(room),
       roleTag(room.role),
     ],
     [id, room.displayName, room.topic],

@@ -292,7 +292,8 @@ export class Composer extends ChatElement implements ComposerElement {
       this.#cancel();
       this.focus();
     };
-    if (edit) return renderBar("pencil", t("editMessage"), "", t("cancel"), cancel);
+    const record = parentRoom(this.key)?.keepsVersions ? t("recordOfEdit") : "";
+    if (edit) return renderBar("pencil", t("editMessage"), record, t("cancel"), cancel);
     if (!replyTo) return nothing;
 
     const m = this.#find(replyTo);

@@ -74,6 +74,14 @@ export const headerStyles = css`
     padding: 4px 10px;
     font-size: 0.87em;
   }
+  .pane > .record {
+    flex: none;
+    padding: 4px 16px;
+    border-bottom: 1px solid var(--line);
+    color: var(--soft);
+    font-size: 0.83em;
+    text-align: center;
+  }
   .menu > .caption {
     padding: 5px 11px 3px;
     color: var(--soft);
@@ -94,6 +102,10 @@ export const headerStyles = css`
 
 /** renderBack shows the button that leaves a room. */
 export const renderBack = () => iconButton("back", t("back"), (b) => navigate(b, { key: "" }));
+
+/** renderRecordNotice is beside the header, so that it stays if a page hides the header. */
+const renderRecordNotice = (room: Room) =>
+  room.keepsVersions ? html`<p class="record" part="record-notice">${t("recordNotice")}</p>` : nothing;
 
 /** renderRoomHeader shows the name and the buttons above a room. */
 export function renderRoomHeader(room: Room, hasBack: boolean) {
@@ -121,7 +133,7 @@ export function renderRoomHeader(room: Room, hasBack: boolean) {
       <span class="topic ellipsis">${about.map(isolate).join(" · ")}</span></span>${icon("down")}</button></h2>
     ${iconButton("search", t("searchMessages"), search)}
     ${iconButton(isMuted(room) ? "muted" : "bell", t("notifications"), notify)}
-  </header>`;
+  </header>${renderRecordNotice(room)}`;
 }
 
 /** A small room of the application names its members, unless its title does. */
@@ -144,5 +156,5 @@ export function renderThreadHeader({ key, room: thread }: MirroredRoom, room: Ro
     <button type="button" class="follow button" ?hidden=${!thread.id} @click=${follow}
       >${t(isFollowed(thread) ? "unfollow" : "follow")}</button>
     ${leaveButton(t("closeThread"), (b) => navigate(b, { key: room.id }))}
-  </header>`;
+  </header>${renderRecordNotice(room)}`;
 }

@@ -117,7 +117,7 @@ export function openMessageMenu(anchor: HTMLElement, m: Message, key: string) {
     block: !mirror.blocked.includes(m.sender) && blockItem(row, m.sender),
     delete: mayDelete && {
       label: t("deleteItem"),
-      run: () => confirmDelete(root, m, t("deleteQuestion"), "delete"),
+      run: () => confirmDelete(root, m, t("deleteQuestion"), "delete", room.keepsVersions),
       danger: true,
     },
   });
@@ -156,7 +156,8 @@ async function showReactors(from: Element, m: Message) {
   ask(root, { title: t("reactions"), text });
 }
 
-function confirmDelete(root: Node, m: Message, title: string, kind: "hide" | "delete") {
+function confirmDelete(root: Node, m: Message, title: string, kind: "hide" | "delete", staysOnRecord = false) {
   const run = () => void session.mirror.change({ kind, roomId: m.roomId, seq: m.seq });
-  ask(root, { title, text: summarize(m), action: t("delete"), danger: true }, run);
+  const text = staysOnRecord ? html`<p>${summarize(m)}</p><p><b>${t("recordOfDeletion")}</b></p>` : summarize(m);
+  ask(root, { title, text, action: t("delete"), danger: true }, run);
 }

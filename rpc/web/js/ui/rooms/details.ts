@@ -159,6 +159,7 @@ class Details extends ChatElement {
     const mayArchive = hasRoomList(this) && room.members <= maxArchiveMembers;
     // Only the application could bring the user back to one of its rooms.
     const mayLeave = !isDirect(room) && !room.key;
+    const mayDelete = isOwner && !room.keepsVersions;
     const block = blockItem(this, room.peer || blockedPartner(room));
     const report = reportItem(this, blockedPartner(room), room.id);
 
@@ -173,7 +174,7 @@ class Details extends ChatElement {
       report && { ...report, icon: "block" },
       block && { ...block, icon: "block" },
       mayLeave && { icon: "leave", label: t("leaveItem"), run: () => this.#leave(room), danger: true },
-      isOwner && { icon: "trash", label: t("deleteRoomItem"), run: () => this.#delete(room), danger: true },
+      mayDelete && { icon: "trash", label: t("deleteRoomItem"), run: () => this.#delete(room), danger: true },
     ];
     return all.filter((item) => !!item);
   }
@@ -240,7 +241,7 @@ define("chat-details", Details);
 async function describeLeaving(roomId: string) {
   const room = (await session.client.rooms.getRoom({ roomId }, newest)).room!;
   const isPrivate = room.kind === RoomKind.PRIVATE;
-  if (isPrivate && room.members === 1n) return [t("leaveAsLast"), t("deleteRoomText")];
+  if (isPrivate && room.members === 1n && !room.keepsVersions) return [t("leaveAsLast"), t("deleteRoomText")];
 
   return [
     room.role === MemberRole.OWNER && (await describeSuccession(room)),

@@ -89,7 +89,7 @@ function createFields(room: Room, settings: Settings): Field[] {
     select("threadReply", "rulesThreadReply", [option(0, "rulesSenders"), ...roles], rules.threadReply ?? 0),
     select("invite", "rulesInvite", roles, rules.invite || MEMBER),
     { ...select("slowMode", "rulesSlowMode", pauses, rules.slowMode?.seconds ?? 0), hint: t("rulesSlowModeHint") },
-    retentionField(rules.retention, settings),
+    ...(room.keepsVersions ? [] : [retentionField(rules.retention, settings)]),
     { ...checkbox("hideHistory", "rulesHideHistory"), hint: t("rulesHideHistoryHint") },
     ...(room.kind === RoomKind.PUBLIC ? [checkbox("guestsAllowed", "rulesGuests")] : []),
   ];

@@ -18,7 +18,8 @@ export const admin = {
   adminData: "Data",
   adminDeletedRoom: "a deleted room",
   adminDeleteMessage: "Delete message",
-  adminDeleteMessageText: "The message will be deleted for everyone. Copies in reports remain. This cannot be undone.",
+  adminDeleteMessageText:
+    "The message will be deleted for everyone. Copies in reports and in the record of its room remain. This cannot be undone.",
   adminDirectRoom: "a direct message",
   adminFindReportRoom: "Find room",
   adminFindSender: "Find sender",
@@ -123,6 +124,15 @@ export const admin = {
   adminNoMembers: "No users found.",
   adminNoRooms: "No rooms found.",
   adminPrivate: "private",
+  adminKeepsRecord: "keeps a record",
+  adminOnHold: "legal hold",
+  adminRecord: "Keep a record",
+  adminKeepVersions: "Keep edited and deleted messages",
+  adminKeepVersionsHint: "Members see a notice. Turning this off keeps the record so far.",
+  adminLegalHold: "Legal hold",
+  adminLegalHoldHint:
+    "Also keeps edited and deleted messages. No message expires, and neither the room nor its authors can be deleted. " +
+    "When the hold ends, expired messages are deleted.",
   adminRemoveOwner:
     "This user owns the room. A moderator or the longest-standing member takes over, if there is one. To choose the new owner, change their role first.",
   adminRemoveText: "The user can no longer read the room. Their messages remain.",

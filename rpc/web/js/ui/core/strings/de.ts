@@ -60,6 +60,7 @@ export default {
   delete: "Löschen",
   deleteItem: "Für alle löschen…",
   deleteQuestion: "Nachricht für alle löschen?",
+  recordOfDeletion: "Die Nachricht bleibt im Protokoll dieser Unterhaltung.",
   discard: "Verwerfen",
   dropFiles: "Dateien zum Anhängen hier ablegen",
   earlierMessage: "Eine frühere Nachricht",
@@ -188,6 +189,8 @@ export default {
   editedElsewhere:
     "Diese Nachricht wurde inzwischen an anderer Stelle bearbeitet. Speichern Sie erneut, um jene Fassung zu ersetzen.",
   editMessage: "Nachricht bearbeiten",
+  recordNotice: "Diese Unterhaltung wird protokolliert, auch bearbeitete und gelöschte Nachrichten.",
+  recordOfEdit: "Die frühere Fassung bleibt im Protokoll",
   fileTooLarge: "Die Datei ist zu groß. Erlaubt sind höchstens {size}.",
   insertEmoji: "Emoji einfügen",
   isTyping: "{names} schreibt…",
@@ -517,6 +520,7 @@ export default {
   LOCATION_NOT_REMOVED:
     "Der Standort lässt sich aus diesem Foto nicht entfernen. Es kann als JPEG oder in einem ZIP-Archiv gesendet werden.",
   FILE_TOO_LARGE: "Die Datei ist zu groß. Wählen Sie eine kleinere.",
+  LEGAL_HOLD: "Das ist wegen einer rechtlichen Aufbewahrungspflicht nicht möglich. Wenden Sie sich an einen Admin.",
   LIMIT: "Die Höchstzahl ist erreicht. Entfernen Sie etwas, oder versuchen Sie es später erneut.",
   NAME_TAKEN: "Dieser Name ist vergeben oder ähnelt einem vergebenen. Wählen Sie einen anderen.",
   NOT_ACCEPTED: "Diese Person nimmt keine Nachrichten oder Einladungen von Ihnen an.",
