@@ -112,7 +112,6 @@ export class Composer extends ChatElement implements ComposerElement {
 
     // Chromium would undo the text together with what the user has typed before.
     const { selectionStart, selectionEnd } = this.#field;
-    getSelection()?.removeAllRanges();
     this.#field.blur();
     this.#field.setSelectionRange(selectionStart, selectionEnd);
     if (text) this.#insert(text);
