@@ -21,8 +21,7 @@ func (s *shop) openConversation(ctx context.Context, o order) error {
 		return err
 	}
 
-	card := client.Draft{Type: "order", Text: o.summary(), Data: o.json()}
-	_, err = s.node.Admin().Post(ctx, client.ToRoom(room.ID), card)
+	_, err = s.node.Admin().Post(ctx, client.ToRoom(room.ID), o.card())
 	return err
 }
 

@@ -8,7 +8,9 @@
 //	go run ./examples/embed
 //
 // The program prints a link. Log in there as Alice, and order a book. Then log
-// in as the seller, and answer.
+// in as the seller, and answer. The seller's page "Messages" has labels, a filter
+// and saved replies, and can close an order. "Translate" in the menu of a message
+// uses a phrase book of nine sentences, such as "Wann kommt mein Paket?".
 //
 // The popup of a buyer has an assistant, whose texts come from a script. To use
 // a model, set SHOP_MODEL_URL to a server with the chat completions API, such
@@ -20,7 +22,7 @@
 // such as smtp://localhost:1025.
 //
 // The shop forgets everything when it ends, unless these variables are set. Its
-// orders stay in memory in any case.
+// orders stay in memory in any case, so a restart keeps only their conversations.
 //
 //   - SHOP_DATA_DIR is a directory on a volume.
 //   - SHOP_BUCKET is the URL of a bucket for files and the backup, such as
@@ -33,13 +35,16 @@
 //   - main.go starts the chat node and the servers, and shuts them down.
 //   - chat.go connects users, orders and pages, in less than 40 lines.
 //     room.go describes the room of an order.
-//   - page.html has the tags of the chat. In the directory static, shop.js
-//     draws the cards, and shop.css gives the chat the colors of the shop.
-//   - offer.go adds a feature of the shop's own to the chat: "Make an offer".
+//   - page.html has the tags of the chat. In the directory static, orders.js
+//     draws the cards, inbox.js and translate.js add further content, and
+//     shop.css gives the chat the colors of the shop.
+//   - offer.go, closing.go and translate.go add the shop's own features to the
+//     chat, such as "Make an offer".
 //   - assistant.go is the assistant, in less than 40 lines. help.go gives it a
 //     room with each customer, and its texts come from script.go or model.go.
 //   - mail.go sends one email for the messages that a user has not read.
-//   - users.go, orders.go and site.go are the shop as it would be without chat.
+//   - users.go, orders.go, ordertable.go, site.go and api.go are the shop as it
+//     would be without chat.
 //   - tls.go creates a certificate for this example.
 //
 // host_test.go checks this setup with chattest.TestHost. Write the same test

@@ -1,11 +1,12 @@
 package main
 
 import (
+	"cmp"
 	"context"
+	"crypto/rand"
 	"encoding/json"
 	"slices"
-	"strconv"
-	"sync"
+	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -41,65 +42,36 @@ var catalog = []item{
 	{"a pen", "🖋️", "€9.50", "/static/pen.svg"},
 }
 
-// order is an order. Its JSON is the data of its card.
+// order is an order. Its JSON is the data of its card and of its room.
 type order struct {
-	ID     string `json:"id"`
-	Item   item   `json:"item"`
-	Buyer  user   `json:"-"`
-	Seller user   `json:"-"`
+	ID       string `json:"id"`     // random, and thus never reused
+	Number   int    `json:"number"` // for people
+	Item     item   `json:"item"`
+	Total    string `json:"total"`
+	Offer    *offer `json:"offer,omitempty"` // which waits for the seller
+	IsClosed bool   `json:"isClosed"`
+
+	Buyer     user      `json:"-"`
+	Seller    user      `json:"-"`
+	Offers    int       `json:"-"` // so far
+	Version   int       `json:"-"` // counts the changes, of which the first places the order
+	Attempted time.Time `json:"-"` // the first attempt of the next change
 }
 
-func (o order) summary() string { return "Order " + o.ID + " is placed: " + o.Item.Name }
+func (o order) isPlaced() bool { return o.Version > 0 }
+
+func (o order) involves(u user) bool { return u.ID == o.Buyer.ID || u.ID == o.Seller.ID }
 
 func (o order) json() string {
-	text, _ := json.Marshal(o) // cannot fail for strings
+	text, _ := json.Marshal(o) // cannot fail
 	return string(text)
-}
-
-// orderTable stands for the database of the shop.
-type orderTable struct {
-	mu     sync.Mutex // guards the fields below
-	rows   []order
-	lastID int
-}
-
-// newID returns the ID for a new order.
-func (t *orderTable) newID() string {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.lastID++
-	return strconv.Itoa(t.lastID)
-}
-
-// add stores an order.
-func (t *orderTable) add(o order) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.rows = append(t.rows, o)
-}
-
-// of returns the orders that a user has placed or received.
-func (t *orderTable) of(u user) []order {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	isForeign := func(o order) bool { return o.Buyer.ID != u.ID && o.Seller.ID != u.ID }
-	return slices.DeleteFunc(slices.Clone(t.rows), isForeign)
-}
-
-// find returns one of the orders of a user.
-func (t *orderTable) find(u user, id string) (_ order, found bool) {
-	for _, o := range t.of(u) {
-		if o.ID == id {
-			return o, true
-		}
-	}
-	return order{}, false
 }
 
 var errNoSuchItem = status.Error(codes.InvalidArgument, "the shop has no such item; order a book or a pen")
 
 // placeOrder orders an item for the caller, and returns the ID of the order.
-func (s *shop) placeOrder(ctx context.Context, name string) (id string, err error) {
+// Calls with the same idempotency key, unless that is empty, place one order.
+func (s *shop) placeOrder(ctx context.Context, name, idempotencyKey string) (id string, err error) {
 	buyer, err := s.currentUser(ctx)
 	if err != nil {
 		return "", err
@@ -108,15 +80,16 @@ func (s *shop) placeOrder(ctx context.Context, name string) (id string, err erro
 	if i < 0 {
 		return "", errNoSuchItem
 	}
-	o := order{ID: s.orders.newID(), Item: catalog[i], Buyer: buyer, Seller: seller}
 
-	// The card counts towards the buyer's quota, and is erased with the buyer.
-	// It comes first, so that a buyer who gets an error has ordered nothing.
-	if err := s.openConversation(chat.OnBehalfOf(ctx, buyer.ID), o); err != nil {
-		return "", err
-	}
-	s.orders.add(o)
-	return o.ID, nil
+	id = s.orders.reserve(buyer, catalog[i], cmp.Or(idempotencyKey, rand.Text()))
+	return id, s.orders.update(ctx, buyer, id, func(ctx context.Context, o *order) error {
+		if o.isPlaced() {
+			return nil
+		}
+		// The card counts towards the buyer's quota, and is erased with the buyer.
+		// It comes first, so that a buyer who gets an error has ordered nothing.
+		return s.openConversation(chat.OnBehalfOf(ctx, buyer.ID), *o)
+	})
 }
 
 // orderServiceDesc describes the gRPC service of the shop, whose server has no
@@ -132,6 +105,6 @@ func handlePlace(srv any, ctx context.Context, decode func(any) error, _ grpc.Un
 	if err := decode(name); err != nil {
 		return nil, err
 	}
-	id, err := srv.(*shop).placeOrder(ctx, name.Value)
+	id, err := srv.(*shop).placeOrder(ctx, name.Value, "")
 	return wrapperspb.String(id), err
 }

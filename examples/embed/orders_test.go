@@ -31,15 +31,17 @@ func TestOrders_LeaderDies(t *testing.T) {
 			grpc.WithTransportCredentials(insecure.NewCredentials())))
 		defer func() { _ = conn.Close() }()
 		asAlice := metadata.AppendToOutgoingContext(ctx, "authorization", "Bearer "+must(s.token(alice.ID)))
-		placeOrder := func(item string) {
+		placeOrder := func(item string) (key string) {
 			t.Helper()
-			assert.NoError(t, conn.Invoke(asAlice, "/shop.v1.OrderService/Place", wrapperspb.String(item), new(wrapperspb.StringValue)))
+			id := new(wrapperspb.StringValue)
+			assert.NoError(t, conn.Invoke(asAlice, "/shop.v1.OrderService/Place", wrapperspb.String(item), id))
+			return "order:" + id.Value
 		}
 
 		placeOrder("a book")
 		leader.Kill()
-		placeOrder("a pen")
-		must(c.Client(alice.ID).Send(ctx, client.ToKey("order:2"), client.Draft{Text: "a blue one"}))
+		pen := placeOrder("a pen")
+		must(c.Client(alice.ID).Send(ctx, client.ToKey(pen), client.Draft{Text: "a blue one"}))
 		for _, want := range []string{"order/Order 1 is placed: a book", "order/Order 2 is placed: a pen", "/a blue one"} {
 			e := must(events.Next(ctx))
 			for e.Kind != client.MessageSent {
@@ -51,7 +53,7 @@ func TestOrders_LeaderDies(t *testing.T) {
 		}
 
 		stranger := c.Client(bob.ID) // whose ID differs from that of Alice only in case
-		if _, err := stranger.Send(ctx, client.ToKey("order:2"), client.Draft{Text: "x"}); !errors.Is(err, client.ErrNoSuchRoom) {
+		if _, err := stranger.Send(ctx, client.ToKey(pen), client.Draft{Text: "x"}); !errors.Is(err, client.ErrNoSuchRoom) {
 			t.Errorf("a message about the order of another user: got %v", err)
 		}
 		if _, err := stranger.OpenDirect(ctx, alice.ID); !errors.Is(err, client.ErrNotAllowed) {
@@ -72,7 +74,7 @@ func TestOrders_OtherSeller(t *testing.T) {
 		s := newTestShop()
 		ctx := t.Context()
 		c := chattest.New(t, 1, s.options()...)
-		o := order{ID: "1", Item: catalog[0], Buyer: alice, Seller: seller}
+		o := order{ID: "1", Item: catalog[0], Total: catalog[0].Price, Buyer: alice, Seller: seller}
 		must(c.Leader().Admin().EnsureRoom(ctx, o.room()))
 
 		o.Seller = bob
@@ -80,6 +82,7 @@ func TestOrders_OtherSeller(t *testing.T) {
 		room := must(c.Client(alice.ID).RoomByKey(ctx, "order:1"))
 		assert.Equal(t, []string{bob.ID}, room.OtherMembers)
 		assert.Equal(t, "a book for €24.00", room.Topic)
+		assert.True(t, room.KeepsVersions)
 		assert.NotZero(t, must(staticFiles.ReadFile(room.AvatarURI[1:])))
 	})
 }

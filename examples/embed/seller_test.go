@@ -28,17 +28,17 @@ func TestSeller_ManyOrders(t *testing.T) {
 		s := newTestShop()
 		ctx := t.Context()
 		c := chattest.New(t, 3, s.options()...)
-		placeOrder := func(node int, buyer user) {
+		placeOrder := func(node int, buyer user) (key string) {
 			asBuyer := metadata.NewIncomingContext(ctx, metadata.Pairs("authorization", "Bearer "+must(s.token(buyer.ID))))
-			must(s.processes[c.Nodes[node%3].Node].placeOrder(asBuyer, "a book"))
+			return "order:" + must(s.processes[c.Nodes[node%3].Node].placeOrder(asBuyer, "a book", ""))
 		}
 
-		placeOrder(0, alice)
+		key := placeOrder(0, alice)
 		phone := must(client.Dial(ctx, []string{c.Nodes[0].Addr}, client.WithDialer(c.Dialer("phone.sim:8443")),
 			client.WithTrustedNetwork(), client.WithTokenFunc(func(context.Context) (string, error) { return s.token(seller.ID) })))
 		defer func() { _ = phone.Close() }()
 		fresh := client.WithConsistency(ctx, client.Linearizable)
-		oldest := must(phone.RoomByKey(fresh, "order:1"))
+		oldest := must(phone.RoomByKey(fresh, key))
 		assert.NoError(t, phone.MarkRead(ctx, oldest.ID, oldest.LastSeq))
 
 		var wg sync.WaitGroup
@@ -51,7 +51,7 @@ func TestSeller_ManyOrders(t *testing.T) {
 			})
 		}
 		wg.Wait()
-		if r := must(phone.RoomByKey(fresh, "order:1")); !r.Archived {
+		if r := must(phone.RoomByKey(fresh, key)); !r.Archived {
 			t.Fatalf("the oldest order is still active: %+v", r)
 		}
 
@@ -71,7 +71,7 @@ func TestSeller_ManyOrders(t *testing.T) {
 			c.Cut("phone", n.Name)
 			c.Reset("phone", n.Name)
 		}
-		must(c.Client(alice.ID).Send(ctx, client.ToKey("order:1"), client.Draft{Text: "Where is my book?"}))
+		must(c.Client(alice.ID).Send(ctx, client.ToKey(key), client.Draft{Text: "Where is my book?"}))
 		follow()
 		if mirror.Rooms()[0].ID == oldest.ID {
 			t.Fatal("the mirror was not offline")
@@ -79,7 +79,7 @@ func TestSeller_ManyOrders(t *testing.T) {
 
 		c.Heal()
 		follow()
-		if top := mirror.Rooms()[0]; top.Key != "order:1" || top.Unread != 1 {
+		if top := mirror.Rooms()[0]; top.Key != key || top.Unread != 1 {
 			t.Errorf("the first room is %+v, want the oldest order with one unread message", top)
 		}
 		if got := mirror.Messages(oldest.ID); len(got) != 2 || got[0].Type != "order" || got[1].Text != "Where is my book?" {

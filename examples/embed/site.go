@@ -1,6 +1,7 @@
 package main
 
 import (
+	"crypto/rand"
 	"embed"
 	"errors"
 	"html/template"
@@ -41,8 +42,12 @@ func (s *shop) newHandler() http.Handler {
 	mux.HandleFunc("POST /login", s.logIn)
 	mux.HandleFunc("POST /logout", logOut)
 	mux.HandleFunc("POST /orders", s.requireUser(s.serveOrder))
-	mux.HandleFunc("POST /orders/{id}/offers", s.requireUser(s.serveOffer))
-	mux.HandleFunc("POST /help", s.requireUser(s.serveHelp))
+	mux.HandleFunc("POST /orders/{id}/offers", s.orderAPI(s.makeOffer))
+	mux.HandleFunc("POST /orders/{id}/accept", s.orderAPI(s.acceptOffer))
+	mux.HandleFunc("POST /orders/{id}/close", s.orderAPI(s.closeOrder))
+	mux.HandleFunc("POST /orders/{id}/reopen", s.orderAPI(s.reopenOrder))
+	mux.HandleFunc("POST /translate", s.api(translate))
+	mux.HandleFunc("POST /help", s.api(s.serveHelp))
 	s.addChat(mux)
 	return http.NewCrossOriginProtection().Handler(withCookie(mux))
 }
@@ -68,30 +73,27 @@ func (s *shop) servePage(w http.ResponseWriter, r *http.Request) {
 		"Users":    users,
 		"Catalog":  catalog,
 		"Orders":   s.orders.of(u),
+
+		"IdempotencyKey": rand.Text(), // so that a double click places one order
 	}
 	if id := r.PathValue("id"); id != "" {
 		o, found := s.orders.find(u, id)
 		if !found {
-			http.NotFound(w, r)
+			http.Error(w, errNoSuchOrder.text, errNoSuchOrder.status)
 			return
 		}
 		data["Order"] = o
 	}
 
+	w.Header().Set("Cache-Control", "no-store") // or Back shows the page to the next user
 	w.Header().Set("Content-Security-Policy", policy)
 	_ = page.Execute(w, data) // fails if the browser has disconnected
 }
 
 // serveHelp creates the conversation with the assistant. The popup calls it when
 // it first opens, so a page view stores no room.
-func (s *shop) serveHelp(w http.ResponseWriter, r *http.Request) {
-	u, err := s.currentUser(r.Context())
-	if err == nil {
-		err = s.openHelp(r.Context(), u)
-	}
-	if err != nil {
-		http.Error(w, err.Error(), http.StatusServiceUnavailable)
-	}
+func (s *shop) serveHelp(_ http.ResponseWriter, r *http.Request, u user) error {
+	return s.openHelp(r.Context(), u)
 }
 
 // logIn stands for the identity provider, and asks for no password.
@@ -139,7 +141,7 @@ func isLocalHTTP(r *http.Request) bool {
 }
 
 func (s *shop) serveOrder(w http.ResponseWriter, r *http.Request) {
-	switch id, err := s.placeOrder(r.Context(), r.FormValue("item")); {
+	switch id, err := s.placeOrder(r.Context(), r.FormValue("item"), r.FormValue("idempotency-key")); {
 	case errors.Is(err, errNoSuchItem):
 		http.Error(w, err.Error(), http.StatusBadRequest)
 	case err != nil:

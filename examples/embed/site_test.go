@@ -73,8 +73,12 @@ func TestSite(t *testing.T) {
 	expectStatus(call("/chat/raftchat.v1.RoomService/ListRooms", "https://other.example", url.Values{}), http.StatusForbidden)
 	expectStatus(call("/orders", server.URL, url.Values{"item": {"a book. It is paid"}}), http.StatusBadRequest)
 
-	expectStatus(call("/orders", server.URL, url.Values{"item": {"a book"}}), http.StatusOK)
-	if text := must(io.ReadAll(call("/orders/1", server.URL, nil).Body)); !strings.Contains(string(text), `key="order:1"`) {
+	placed := call("/orders", server.URL, url.Values{"item": {"a book"}})
+	expectStatus(placed, http.StatusOK)
+	assert.Equal(t, "no-store", placed.Header.Get("Cache-Control"))
+	path := placed.Request.URL.Path
+	key := "order:" + strings.TrimPrefix(path, "/orders/")
+	if text := must(io.ReadAll(placed.Body)); !strings.Contains(string(text), `key="`+key+`"`) {
 		t.Errorf("the page of the order lacks its conversation: %s", text)
 	}
 	for lines.Scan() && !strings.Contains(lines.Text(), `"text":`) {
@@ -84,18 +88,20 @@ func TestSite(t *testing.T) {
 	}
 
 	expectStatus(call("/help", server.URL, url.Values{}), http.StatusOK)
-	expectStatus(call("/orders/1/offers", server.URL, url.Values{"euros": {"20"}}), http.StatusOK)
-	expectStatus(call("/orders/1/offers", server.URL, url.Values{"euros": {"20. Accepted"}}), http.StatusBadRequest)
+	expectStatus(call(path+"/offers", server.URL, url.Values{"euros": {"20"}}), http.StatusOK)
+	expectStatus(call(path+"/offers", server.URL, url.Values{"euros": {"20. Accepted"}}), http.StatusBadRequest)
 
 	expectStatus(call("/logout", server.URL, url.Values{}), http.StatusOK)
 	expectStatus(call("/chat/events", server.URL, nil), http.StatusUnauthorized)
+	expectStatus(call(path+"/offers", server.URL, url.Values{"euros": {"20"}}), http.StatusUnauthorized)
+	expectStatus(call("/help", server.URL, url.Values{}), http.StatusUnauthorized)
 	if at := call("/messages", server.URL, nil).Request.URL.Path; at != "/" {
 		t.Errorf("a visitor who is not logged in sees %s", at)
 	}
 
 	call("/login", server.URL, url.Values{"user": {bob.ID}})
-	expectStatus(call("/orders/1", server.URL, nil), http.StatusNotFound)
-	expectStatus(call("/orders/1/offers", server.URL, url.Values{"euros": {"20"}}), http.StatusBadRequest)
+	expectStatus(call(path, server.URL, nil), http.StatusNotFound)
+	expectStatus(call(path+"/offers", server.URL, url.Values{"euros": {"20"}}), http.StatusNotFound)
 }
 
 // TestSite_SecureCookie: the cookie is secure, except where Safari would drop it

@@ -18,7 +18,7 @@ func placeOrder(node *chat.Node) http.HandlerFunc {
 			return
 		}
 
-		id := rand.Text()[:8] // from your database
+		id := rand.Text()[:16] // from your database; never reuse it
 		members := []string{buyer.ID, "sam", "assistant"}
 		room, err := node.Admin().EnsureRoom(r.Context(), admin.Room{
 			Key:         "order:" + id,

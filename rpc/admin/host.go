@@ -123,6 +123,9 @@ type Room struct {
 // changes nothing causes no event. The result lacks the fields that belong to a
 // user.
 //
+// Never reuse a key for something else, such as the number of an order after a
+// reset of your database. The new members would read the earlier conversation.
+//
 // The room has no owner, and stays when its members leave. DeleteRoom deletes
 // it, and frees the key for a new room.
 //

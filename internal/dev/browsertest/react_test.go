@@ -56,8 +56,10 @@ func checkReactExample(t *testing.T, dir string) {
 	alice.sees("h1", "Order 1")
 
 	alice.navigate(s.url + "/app/")
-	alice.sees("chat-room a", "Order 1: a book for €24.00")
+	alice.click("[part~=room-entry]", "Order 1")
+	alice.sees("chat-app a", "Order 1: a book for €24.00")
 	sam.navigate(s.url + "/app/")
+	sam.click("[part~=room-entry]", "Order 1")
 	s.sendWhileLeaderDies(alice, sam)
 
 	alice.run(`await fetch("/orders", { method: "POST", body: new URLSearchParams({ item: "a pen" }) })`)

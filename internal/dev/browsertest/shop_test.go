@@ -131,6 +131,7 @@ func TestShop(t *testing.T) {
 	sam.screenshot("shop-seller")
 	sam.click(".card button", "Accept the offer")
 	alice.sees(".card", "Accepted: €20.00")
+	alice.sees("#total", "€20.00")
 	sam.misses(".card button", "")
 	alice.checkPart("bubbles", "chat-room")
 	alice.screenshot("shop-buyer")
@@ -139,7 +140,7 @@ func TestShop(t *testing.T) {
 	sam.click("[aria-label=Back]", "")
 	sam.screenshot("shop-seller-phone")
 	sam.setSize(1100, 700)
-	sam.navigate(s.url + "/orders/2")
+	sam.navigate(eval[string](t, alice, `location.href`))
 
 	s.sendWhileLeaderDies(alice, sam)
 
@@ -170,4 +171,65 @@ func TestShop(t *testing.T) {
 	alice.click("button", "Log out")
 	alice.sees("button", "Log in as Alice")
 	alice.expect(hasTexts, "false")
+}
+
+// TestShop_Inbox: the seller filters a labeled inbox, translates a question,
+// answers with a saved reply, and closes the order, which the buyer reopens.
+func TestShop_Inbox(t *testing.T) {
+	waits.enter(t)
+	s := startShop(t, t.TempDir())
+	alice := s.logIn("Alice")
+	sam := s.logIn("Sam's Books")
+	bob := s.logIn("Bob")
+
+	bob.click("button", "Order a pen")
+	bob.click("[slot=composer]", "Make an offer")
+	bob.fill("#offer input", "8")
+	bob.misses("#offer", "")
+	alice.click("button", "Order a book")
+	alice.fill("[part=input]", "Wann kommt mein Paket?")
+
+	sam.click("header a", "Messages")
+	sam.showsAdditions("room-label", "Open,Offer is waiting")
+	sam.waitFor(`$$(".filters chat-unread").map((e) => e.count).join() === "4,2"`)
+	sam.click(".filters button", "With an offer")
+	sam.showsAdditions("room-label", "Offer is waiting")
+	sam.click(".filters button", "All")
+
+	sam.click("[part~=room-entry]", "Alice")
+	sam.openMenu("Wann kommt", "Translate")
+	sam.sees(".translation", "When will my parcel arrive?")
+	sam.sees(".translation", "phrase book")
+	sam.click("[slot=composer]", "Reply: shipping")
+	sam.typeText(" It takes two days.")
+	sam.checkPart("inbox", "main")
+	sam.screenshot("shop-inbox")
+	sam.press("Enter")
+	alice.sees("[part~=message]", "It leaves our shop today. It takes two days.")
+
+	sam.click("[slot=composer]", "Close order")
+	sam.showsAdditions("room-label", "Offer is waiting")
+	for _, a := range []person{sam, alice} {
+		a.sees(".closed", "This order is closed.")
+		a.misses("[part=input]", "")
+	}
+	alice.reload()
+	alice.sees(".closed", "This order is closed.")
+	alice.checkPart("closed order", "chat-room")
+	alice.screenshot("shop-closed")
+	alice.click(".closed button", "Reopen")
+	alice.sees("[part=input]", "")
+	sam.showsAdditions("room-label", "Open,Offer is waiting")
+
+	// After a logout in another tab, an offer fails visibly and keeps its price.
+	bob.run(`await fetch("/logout", { method: "POST" }); $("#offer").showModal()`)
+	bob.fill("#offer input", "9")
+	bob.sees("#offer [role=alert]", "Log in again")
+
+	// Back does not show the order to the next user.
+	alice.click("button", "Log out")
+	alice.click("button", "Log in as Bob")
+	alice.sees("button", "Log out Bob")
+	alice.run(`history.go(-2)`)
+	alice.sees("body", "You have no such order")
 }
