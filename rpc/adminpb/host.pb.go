@@ -213,7 +213,8 @@ type EnsureRoomRequest struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
 	OperationId string                 `protobuf:"bytes,1,opt,name=operation_id,json=operationId,proto3" json:"operation_id,omitempty"`
 	// 1 to 255 bytes of UTF-8 without control characters, compared byte for byte.
-	// Members see the key.
+	// Members see the key. Never reuse a key for something else, because the new
+	// members would read the earlier conversation.
 	Key string `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
 	// At most 256 bytes. If it is not set, the room keeps its display name.
 	DisplayName *string `protobuf:"bytes,3,opt,name=display_name,json=displayName,proto3,oneof" json:"display_name,omitempty"`

@@ -3531,7 +3531,8 @@ definitions:
         type: string
         description: |-
           1 to 255 bytes of UTF-8 without control characters, compared byte for byte.
-          Members see the key.
+          Members see the key. Never reuse a key for something else, because the new
+          members would read the earlier conversation.
       displayName:
         type: string
         description: At most 256 bytes. If it is not set, the room keeps its display

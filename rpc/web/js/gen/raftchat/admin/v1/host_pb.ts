@@ -104,7 +104,8 @@ export type EnsureRoomRequest = Message<"raftchat.admin.v1.EnsureRoomRequest"> &
 
   /**
    * 1 to 255 bytes of UTF-8 without control characters, compared byte for byte.
-   * Members see the key.
+   * Members see the key. Never reuse a key for something else, because the new
+   * members would read the earlier conversation.
    *
    * @generated from field: string key = 2;
    */
