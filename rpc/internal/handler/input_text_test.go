@@ -74,6 +74,7 @@ var textRules = map[textRule][]string{
 		"LoginRequest name",
 		"LogoutRequest session_id push_token",
 		"OpenDirectRoomRequest name",
+		"ReportMessageRequest sender",
 		"SearchMessagesRequest words sender",
 		"SearchRoomsRequest pattern",
 		"SendRequest mentions",
