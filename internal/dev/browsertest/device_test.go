@@ -166,9 +166,6 @@ func TestDevice_Cache(t *testing.T) {
 	tab := ann.openRoom(photos)
 	const areLoaded = `$$(".photo img").filter((e) => e.naturalWidth).length === 4`
 	tab.waitFor(areLoaded)
-	tab.expect(`Promise.all($$(".photo img").map(({ src }) =>
-	  fetch(src, { cache: "only-if-cached", mode: "same-origin" }).then((r) => r.ok, () => false)))`,
-		"false,false,false,false")
 
 	first := downloads.Load()
 	for range 3 {
@@ -179,6 +176,11 @@ func TestDevice_Cache(t *testing.T) {
 		tab.waitFor(areLoaded)
 	}
 	assert.Equal(t, first, downloads.Load())
+
+	// This comes last, because it takes the images out of the page's memory.
+	tab.expect(`Promise.all($$(".photo img").map(({ src }) =>
+	  fetch(src, { cache: "only-if-cached", mode: "same-origin" }).then((r) => r.ok, () => false)))`,
+		"false,false,false,false")
 }
 
 // TestDevice_RejectedLogout: a logout stays stored while the application rejects

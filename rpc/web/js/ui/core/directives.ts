@@ -19,30 +19,6 @@ export const style = directive(
   },
 );
 
-/** The limits for the images that the page keeps: their number, and the size of each. */
-const maxKeptImages = 200;
-const maxKeptPixels = 2_000_000;
-
-/** The images that the page has shown last, by their URLs. */
-const keptImages = new Map<string, HTMLImageElement>();
-
-const forgetImages = () => keptImages.clear();
-
-/**
- * A browser must not put a file of the cluster into its cache. But it reuses an
- * image that the page still has, so a return to a room loads nothing again.
- */
-function keepImage({ target }: Event) {
-  const { src, naturalWidth, naturalHeight } = target as HTMLImageElement;
-  if (session.state !== "open" || naturalWidth * naturalHeight > maxKeptPixels) return;
-
-  const image = keptImages.get(src) ?? Object.assign(new Image(), { src });
-  keptImages.delete(src);
-  keptImages.set(src, image);
-  if (keptImages.size > maxKeptImages) keptImages.delete(keptImages.keys().next().value!);
-  session.beforeClose.add(forgetImages);
-}
-
 /**
  * storedSource shows a file of the cluster in an img, audio or video element:
  * `<img ${storedSource(uri, onError)}>`.
@@ -61,7 +37,6 @@ export const storedSource = directive(
     update({ element }: ElementPart, [uri, onError]: [string, (() => void)?]) {
       if (uri === this.shown) return noChange;
       this.shown = uri;
-      element.addEventListener("load", keepImage);
 
       const { files } = session.client;
       const load = () => {
