@@ -30,7 +30,20 @@ const indexTime = 15 * time.Second
 
 // TestUpgrade follows examples/docs/howto/upgrade.md with the real programs of
 // an earlier revision and of the work tree. Go clients and open pages of both
-// versions use the cluster all the time.
+// versions use the cluster all the time. The test upgrades, rolls back, upgrades
+// again, and then goes both ways on empty disks. It expects:
+//
+//   - No call fails, and each message reaches the subscription, each node and a
+//     webhook once.
+//   - Searches for messages and names are right on each node, with a leader of
+//     each version, also after edits and erasures.
+//   - Pages work without a reload, also with ui.js of one version and client.js
+//     of the other.
+//   - Each version restores the other's backups, and no node logs an error.
+//
+// Until then, it uses no new feature, which would end the rollback. If the work
+// tree has a higher feature level, the test finally raises the level. A new rule
+// must then take effect, and the old version must reject the data directory.
 //
 //	make release-upgrade FROM=ffd299c8
 func TestUpgrade(t *testing.T) {
