@@ -88,7 +88,7 @@ func TestAdmin(t *testing.T) {
 	a.want("read-messages key=order:1", `\(system\) +order +placed\n.* alice +- +thanks`)
 	a.want("read-messages key=order:2", "error: .*no such room")
 
-	a.want("set-record-keeping key=order:1", "error: .*nothing to change")
+	a.want("set-record-keeping key=order:1", "wrong usage: .*nothing to change")
 	a.want("set-record-keeping key=order:1 --legal-hold", `r\d+ +true +true`)
 	a.want("list-rooms order:1", `key=order:1 \(legal hold\)`)
 	a.want("delete-messages key=order:1:2 --yes", "done")

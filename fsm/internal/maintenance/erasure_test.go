@@ -105,6 +105,7 @@ func TestEraser_Random(t *testing.T) {
 
 func eraseRandomly(t *testing.T, seed uint64) {
 	l, c := newEmptyLeader(t)
+	l.mustApply(&state.RaiseLevel{Level: state.CurrentLevel})
 	g := statetest.NewGenerator(seed)
 	var proposals atomic.Int64
 	l.reject = func() bool { return proposals.Add(1)%5 < 2 }
