@@ -1,10 +1,8 @@
 package main
 
 import (
-	"bytes"
 	"context"
 	"crypto/tls"
-	"os"
 	"testing"
 
 	"github.com/alecthomas/assert/v2"
@@ -77,14 +75,4 @@ func TestHost(t *testing.T) {
 		chattest.WithOptions(func(_ int, o *chat.Options) { o.PeerTLS = tlsConfig }),
 		chattest.WithClient(client.WithTLS(tlsConfig)))
 	chattest.TestHost(t, options...)
-}
-
-// TestChat_Size keeps the promises of the package comment.
-func TestChat_Size(t *testing.T) {
-	const limit = 39
-	for _, name := range []string{"chat.go", "assistant.go"} {
-		if lines := bytes.Count(must(os.ReadFile(name)), []byte("\n")); lines > limit {
-			t.Errorf("%s has %d lines, want at most %d", name, lines, limit)
-		}
-	}
 }

@@ -33,15 +33,15 @@
 // Read the files in this order:
 //
 //   - main.go starts the chat node and the servers, and shuts them down.
-//   - chat.go connects users, orders and pages, in less than 40 lines.
-//     room.go describes the room of an order.
+//   - chat.go connects users, orders and pages. room.go describes the room of
+//     an order.
 //   - page.html has the tags of the chat. In the directory static, orders.js
 //     draws the cards, inbox.js and translate.js add further content, and
 //     shop.css gives the chat the colors of the shop.
 //   - offer.go, closing.go and translate.go add the shop's own features to the
 //     chat, such as "Make an offer".
-//   - assistant.go is the assistant, in less than 40 lines. help.go gives it a
-//     room with each customer, and its texts come from script.go or model.go.
+//   - assistant.go is the assistant. help.go gives it a room with each
+//     customer, and its texts come from script.go or model.go.
 //   - mail.go sends one email for the messages that a user has not read.
 //   - users.go, orders.go, ordertable.go, site.go and api.go are the shop as it
 //     would be without chat.

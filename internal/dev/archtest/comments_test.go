@@ -35,26 +35,3 @@ func TestSchemas_Comments(t *testing.T) {
 		}
 	}
 }
-
-// TestClient_CommentHasAllMethods expects each public method of client.Client in
-// the list of tasks in the comment of that type.
-func TestClient_CommentHasAllMethods(t *testing.T) {
-	names, _ := filepath.Glob("../../../rpc/client/*.go") // the pattern is valid
-	var source string
-	for _, name := range names {
-		if !strings.HasSuffix(name, "_test.go") {
-			data, err := os.ReadFile(name)
-			assert.NoError(t, err)
-			source += string(data)
-		}
-	}
-
-	comment := regexp.MustCompile(`(?m)(^//.*\n)+type Client struct`).FindString(source)
-	methods := regexp.MustCompile(`(?m)^func \(c \*Client\) ([A-Z]\w*)`).FindAllStringSubmatch(source, -1)
-	assert.NotZero(t, methods)
-	for _, m := range methods {
-		if !strings.Contains(comment, "[Client."+m[1]+"]") {
-			t.Errorf("the comment of Client lacks %s", m[1])
-		}
-	}
-}

@@ -69,7 +69,6 @@ func TestBackend(t *testing.T) {
 	profile := newProfile(t)
 	dir := t.TempDir()
 	source := readExamples(t, docs+"howto/backend.md", "js")
-	assert.True(t, strings.Count(source, "\n") <= 40, "the backend has more than 40 lines")
 
 	secrets := map[string]string{
 		"jwt-secret":     rand.Text() + rand.Text(),

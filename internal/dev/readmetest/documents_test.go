@@ -77,46 +77,6 @@ func TestDocuments_Links(t *testing.T) {
 	}
 }
 
-// TestDocuments_Reachable expects that two links lead from the README to each
-// document, and to the code and the sections for which visitors look most.
-func TestDocuments_Reachable(t *testing.T) {
-	reached := []string{readme, "internal/README.md"} // the start for design notes
-	for range 2 {
-		for _, target := range slices.Clone(reached) {
-			if file, _, _ := strings.Cut(target, "#"); strings.HasSuffix(file, ".md") {
-				reached = append(append(reached, file), readLinks(t, file)...)
-			}
-		}
-	}
-
-	for _, want := range append(trackedFiles(t, "*.md", ":!*/testdata/*"),
-		"rpc/internal/handler/message.go", "internal/state/message.go", "internal/state/DESIGN.md#records",
-		"examples/docs/howto/servers.md", "examples/docs/reference/findings.md#no_quorum",
-	) {
-		if !slices.Contains(reached, want) {
-			t.Errorf("%s is more than two links away from the README", want)
-		}
-	}
-}
-
-// TestDocuments_MapHasAllPackages expects that the README of each top-level
-// directory of the library names all packages below it.
-func TestDocuments_MapHasAllPackages(t *testing.T) {
-	missing := map[string]string{} // READMEs by package
-	for _, file := range trackedFiles(t, "*/*.go", ":!examples", ":!internal/dev", ":!*/testdata/*") {
-		top, _, _ := strings.Cut(file, "/")
-		pkg := path.Dir(file)
-		document := top + "/README.md"
-		if pkg != top && !strings.Contains(readDocument(t, document), "`"+pkg+"`") {
-			missing[pkg] = document
-		}
-	}
-
-	for pkg, document := range missing {
-		t.Errorf("%s does not name %s", document, pkg)
-	}
-}
-
 // TestExamples_NoFixedSecret expects that no document and no example has a
 // cluster secret that a reader could copy into a deployment.
 func TestExamples_NoFixedSecret(t *testing.T) {

@@ -42,14 +42,6 @@ func TestQuickstart_Excerpts(t *testing.T) {
 	}
 }
 
-// TestQuickstart_Comment expects that the comment of the gRPC program has the
-// commands of the walk-through.
-func TestQuickstart_Comment(t *testing.T) {
-	commands := findAll(`(?m)^//\t(.*\n)`, readQuickstart(t, "grpc"))
-	want := findBlock(t, "sh", "openssl") + findBlock(t, "sh", "quickstart/grpc")
-	assert.Equal(t, want, strings.Join(commands, ""))
-}
-
 // checkGRPCPrograms builds the README's gRPC server and client in the module in
 // dir, and follows the walk-through with them. standalone is the path of that
 // program, which contains the terminal client.

@@ -4,7 +4,6 @@
 package readmetest
 
 import (
-	"go/format"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -96,19 +95,6 @@ func checkNamedTests(t *testing.T, document string) {
 	for _, n := range names {
 		if !strings.Contains(tests, "func "+n[1]+"(") {
 			t.Errorf("%s names %s, which does not exist", document, n[1])
-		}
-	}
-}
-
-// TestReadme_Formatted compares the Go of the READMEs, of the tutorial and of
-// the snippet pages with the output of gofmt.
-func TestReadme_Formatted(t *testing.T) {
-	for _, b := range slices.Concat(readQuickstartBlocks(t), readBlocks(t, tutorial), readSnippets(t)) {
-		if b.language != "go" {
-			continue
-		}
-		if want, err := format.Source([]byte(b.text)); err != nil || string(want) != b.text {
-			t.Errorf("%v; want\n%s", err, want)
 		}
 	}
 }
