@@ -5,6 +5,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"sync"
@@ -20,11 +21,16 @@ import (
 // subscriptionID is the ID of the call Subscribe. Other calls have higher IDs.
 const subscriptionID = 1
 
-// These are times of client.js, from transport.ts.
+// These are times of client.js.
 const (
 	callTimeout      = 30 * time.Second
 	minOverloadDelay = 200 * time.Millisecond
+	minRetryDelay    = 20 * time.Millisecond
+	maxBackoff       = 5 * time.Second
+	reconnectSpread  = 500 * time.Millisecond
 )
+
+var errNoResponse = errors.New("the node has not responded in time")
 
 // browser has one WebSocket for its subscription and for concurrent calls.
 type browser struct {

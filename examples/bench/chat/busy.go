@@ -73,7 +73,7 @@ func runBusy(ctx context.Context, c *harness.Cluster) error {
 
 	isSkipped := func(p busyPhase) bool { return len(c.Phases) > 0 && !slices.Contains(c.Phases, p.name) }
 	loaded := slices.DeleteFunc([]busyPhase{
-		{"rate", b.measureRate}, {"steady", b.measureSteady}, {"faults", b.measureFaults}, {"overload", b.measureOverload},
+		{"rate", b.measureRate}, {"steady", b.measureSteady}, {"faults", b.measureFaults},
 	}, isSkipped)
 	quiet := slices.DeleteFunc([]busyPhase{{"idle", b.measureIdle}, {"restore", b.measureRestore}}, isSkipped)
 

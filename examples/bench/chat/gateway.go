@@ -15,23 +15,22 @@ import (
 	"example.com/chat/rpc/chatpb"
 )
 
-// gateway is a [harness.Gateway] and a [harness.Messenger] for the users of one
-// node.
+// gateway is a [harness.Gateway] and a [harness.Messenger] for the users of the
+// first node.
 type gateway struct {
 	*harness.Cluster
-	node int
 
 	// shared carries the calls of all users that only prepare a measurement.
 	shared *grpc.ClientConn
 }
 
 func openGateway(_ context.Context, c *harness.Cluster) (harness.Gateway, error) {
-	return newGateway(c, 0)
+	return newGateway(c)
 }
 
-func newGateway(c *harness.Cluster, node int) (*gateway, error) {
-	shared, err := dialGRPC(c.Addrs[node].Main)
-	return &gateway{c, node, shared}, err
+func newGateway(c *harness.Cluster) (*gateway, error) {
+	shared, err := dialGRPC(c.Addrs[0].Main)
+	return &gateway{c, shared}, err
 }
 
 // dialGRPC uses a static window, as the Go client does. With a dynamic window,
@@ -75,49 +74,32 @@ func (g *gateway) call(ctx context.Context, user int, method string, request, re
 	})
 }
 
+// Subscribe opens a connection, which lasts until ctx ends. It returns after the
+// first frame, which confirms the subscription.
 func (g *gateway) Subscribe(ctx context.Context, user int, _ string) (func() ([]byte, error), error) {
-	next, _, err := g.subscribe(ctx, user, "")
-	return next, err
-}
-
-// subscribe opens a connection to the node, which lasts until ctx ends.
-func (g *gateway) subscribe(ctx context.Context, user int, cursor string) (next frameReader, first []byte, err error) {
-	conn, err := g.dial(ctx, g.node, user)
+	conn, err := g.dial(ctx, user)
 	if err != nil {
-		return nil, nil, err
-	}
-	return g.subscribeOn(conn, user, cursor)
-}
-
-// subscribeOn returns after the first frame, which confirms the subscription.
-// Except in the profile fanout, the user also watches the signals of rooms, and
-// the presence of roomSize users.
-func (g *gateway) subscribeOn(conn userConn, user int, cursor string) (next frameReader, first []byte, err error) {
-	request := &chatpb.SubscribeRequest{Cursor: cursor}
-	if g.Profile != "fanout" {
-		request.RoomSignals = true
-		for _, member := range harness.Users(user-user%roomSize, roomSize) {
-			request.PresenceUsers = append(request.PresenceUsers, harness.UserName(member))
-		}
+		return nil, err
 	}
 
-	if next, err = conn.subscribe(request); err != nil {
-		return nil, nil, err
+	next, err := conn.subscribe(&chatpb.SubscribeRequest{})
+	if err != nil {
+		return nil, err
 	}
-	first, err = next()
-	return next, first, err
+	_, err = next()
+	return next, err
 }
 
 // dial returns a connection with the protocol of the job, which lasts until ctx
 // ends.
-func (g *gateway) dial(ctx context.Context, node, user int) (userConn, error) {
-	return dialers[g.System.Protocol](ctx, g.Addrs[node].Second, harness.UserName(user))
+func (g *gateway) dial(ctx context.Context, user int) (userConn, error) {
+	return dialers[g.System.Protocol](ctx, g.Addrs[0].Second, harness.UserName(user))
 }
 
 // connectSenders gives each of n users a room and a connection to the first
 // node. send sends a new text to the room of a user.
 func connectSenders(ctx context.Context, c *harness.Cluster, n int) (_ []userConn, send func(user int) error, _ error) {
-	g, err := newGateway(c, 0)
+	g, err := newGateway(c)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -126,7 +108,7 @@ func connectSenders(ctx context.Context, c *harness.Cluster, n int) (_ []userCon
 	conns := make([]userConn, n)
 	err = harness.ForEach(ctx, n, harness.SetupConcurrency, func(user int) (err error) {
 		if rooms[user], err = g.CreateRoom(ctx, []int{user}); err == nil {
-			conns[user], err = g.dial(ctx, g.node, user)
+			conns[user], err = g.dial(ctx, user)
 		}
 		return err
 	})

@@ -32,7 +32,6 @@ func main() {
 		OpenMessenger: openMessenger,
 		Profiles: map[string]func(context.Context, *harness.Cluster) error{
 			"mix":     runMix,
-			"storm":   runStorm,
 			"lines":   runLines,
 			"import":  runImport,
 			"export":  runExport,

@@ -61,7 +61,7 @@ func runMix(ctx context.Context, c *harness.Cluster) (err error) {
 	if m.lines, err = c.ReadLines(); err != nil {
 		return err
 	}
-	if m.gateway, err = newGateway(c, 0); err != nil {
+	if m.gateway, err = newGateway(c); err != nil {
 		return err
 	}
 	if err := m.createRooms(ctx); err != nil {

@@ -13,7 +13,7 @@ import (
 )
 
 func openMessenger(_ context.Context, c *harness.Cluster) (harness.Messenger, error) {
-	return newGateway(c, 0)
+	return newGateway(c)
 }
 
 // Watch gives the user a browser with a page.

@@ -88,8 +88,7 @@ type Report struct {
 	// Progress says what the driver is doing, and replaces the previous text.
 	Progress string `json:",omitempty"`
 
-	// Line is a line of output that belongs to the result, such as the first
-	// error of a storm.
+	// Line is a line of output that belongs to the result.
 	Line string `json:",omitempty"`
 
 	// Figure is a result of the measurement.

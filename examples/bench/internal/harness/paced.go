@@ -40,10 +40,6 @@ type Timed struct {
 	Growth
 	Durations map[string][]time.Duration
 
-	// seconds has the same durations, by the second in which they have ended.
-	seconds []map[string][]time.Duration
-	start   time.Time
-
 	// Failures counts the errors, of which Err is the first.
 	Failures int
 	Err      error
@@ -63,12 +59,6 @@ func (t *Timings) Add(name string, start time.Time, err error) {
 		}
 	default:
 		c.Durations[name] = append(c.Durations[name], elapsed)
-
-		second := int(time.Since(c.start) / time.Second)
-		for len(c.seconds) <= second {
-			c.seconds = append(c.seconds, map[string][]time.Duration{})
-		}
-		c.seconds[second][name] = append(c.seconds[second][name], elapsed)
 	}
 }
 
@@ -105,7 +95,6 @@ func (c *Cluster) MeasureTimings(ctx context.Context, t *Timings, load func(cont
 func (c *Cluster) MeasureDuring(t *Timings, work func() error) (r Timed, err error) {
 	r.Durations = map[string][]time.Duration{}
 	g, err := c.MeasureGrowth(0, func() error {
-		r.start = time.Now()
 		t.set(&r)
 		return work()
 	})
@@ -120,16 +109,6 @@ const MinutePrefix = "minute "
 // InMinute returns the name of a figure for one minute, beginning with 1.
 func InMinute(figure string, minute int) string {
 	return fmt.Sprint(MinutePrefix, minute, ": ", figure)
-}
-
-// SplitSeconds returns the durations of each whole second within the first d of
-// the measurement.
-func (r Timed) SplitSeconds(d time.Duration) []Timed {
-	parts := make([]Timed, d/time.Second)
-	for i := range min(len(parts), len(r.seconds)) {
-		parts[i].Durations = r.seconds[i]
-	}
-	return parts
 }
 
 // P99 returns the 99th percentile of the durations with a name.

@@ -127,9 +127,9 @@ const (
 	GRPC      = "gRPC"
 )
 
-func withEachProtocol(nodes int) (systems []System) {
+func withEachProtocol() (systems []System) {
 	for _, protocol := range []string{WebSocket, HTTP2, GRPC} {
-		systems = append(systems, host(protocol, protocol, nodes))
+		systems = append(systems, host(protocol, protocol, 1))
 	}
 	return systems
 }
@@ -264,21 +264,11 @@ var Profiles = []Profile{
 		Name: "fanout",
 		Help: `n members of one room have a connection with TLS each, and receive one
 			message at a time. Their memory is measured after the first message.`,
-		Systems:     append(withEachProtocol(1), centrifuge),
+		Systems:     append(withEachProtocol(), centrifuge),
 		N:           []int{2000},
 		For:         1500 * time.Millisecond,
 		Repetitions: 3,
 		run:         runFanout,
-	},
-	{
-		Name: "storm",
-		Help: `n users in rooms of ten have a connection with TLS to one follower, and
-			watch the presence of their room. After -warm, the follower is killed,
-			and they resume at the other nodes with the delays of client.js.`,
-		Systems:     withEachProtocol(3),
-		N:           []int{5000, 10_000},
-		Warm:        2 * time.Second,
-		Repetitions: 3,
 	},
 	{
 		Name: "failover",
@@ -374,8 +364,6 @@ var Profiles = []Profile{
 			rate: a minute at 100 a second, then the highest rate in steps of -for.
 			steady: -minutes at -rate, with a base backup.
 			faults: at -rate, the leader is killed, and then replaced.
-			overload: -rate, or else half of the highest rate, and three times
-			that for half a minute.
 			idle: 15,000 pages do nothing.
 			restore: a node is restored from the backup.`,
 		Systems: []System{
@@ -384,7 +372,7 @@ var Profiles = []Profile{
 				Authorizer: true, Backup: true, Sink: true, IsNice: true,
 			},
 		},
-		Phases:      []string{"rate", "steady", "faults", "overload", "idle", "restore"},
+		Phases:      []string{"rate", "steady", "faults", "idle", "restore"},
 		N:           []int{3000, 1_000_000},
 		Warm:        2 * time.Second,
 		For:         10 * time.Second,

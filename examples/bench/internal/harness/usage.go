@@ -108,7 +108,6 @@ type Growth struct {
 
 	// These are the largest values of a node.
 	LogEntries, Elections uint64
-	LargestMiB            float64 // the memory at the end
 
 	// These are sums for all nodes.
 	AuthorizerCalls             uint64
@@ -145,7 +144,6 @@ func (c *Cluster) MeasureGrowth(collections int, work func() error) (g Growth, e
 		g.nodes += a.CPUTime - b.CPUTime
 		g.nodesMiB += a.ResidentMiB - b.ResidentMiB
 		g.LogEntries = max(g.LogEntries, a.LogEntries-b.LogEntries)
-		g.LargestMiB = max(g.LargestMiB, a.ResidentMiB)
 		g.Elections = max(g.Elections, a.Term-b.Term)
 	}
 	return g, nil
