@@ -18,6 +18,7 @@ import (
 	"example.com/chat"
 	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/dev/testport"
+	"example.com/chat/internal/dev/testproc"
 	"example.com/chat/rpc/admin"
 	"example.com/chat/rpc/chattest"
 	"example.com/chat/rpc/client"
@@ -95,15 +96,11 @@ func startMailServer(t *testing.T) *bufio.Scanner {
 
 	addr := testport.Addr(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
+	t.Cleanup(cancel)
 	server := exec.CommandContext(ctx, "aiosmtpd", "--nosetuid", "--listen", addr, "--class", "slowmail.Handler")
 	server.Env = append(os.Environ(), "PYTHONUNBUFFERED=1", "PYTHONPATH=testdata", "PYTHONDONTWRITEBYTECODE=1")
-	server.Stderr = t.Output()
 	lines := bufio.NewScanner(must(server.StdoutPipe()))
-	assert.NoError(t, server.Start())
-	t.Cleanup(func() {
-		cancel()
-		_ = server.Wait() // reports the signal
-	})
+	testproc.Start(t, server)
 
 	t.Setenv("SHOP_SMTP_URL", "smtp://"+addr)
 	return lines

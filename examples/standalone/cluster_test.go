@@ -15,7 +15,6 @@ import (
 	"math/big"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -33,6 +32,7 @@ import (
 	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/dev/testenv"
 	"example.com/chat/internal/dev/testport"
+	"example.com/chat/internal/dev/testproc"
 )
 
 // writeCertificate writes a certificate for localhost and its key to files.
@@ -114,7 +114,7 @@ func TestTools_Cluster(t *testing.T) {
 	text, _ := json.Marshal(map[string]any{"servers": servers}) // cannot fail
 	assert.NoError(t, os.WriteFile(file, text, 0o600))
 
-	nodes := map[string]*exec.Cmd{}
+	nodes := map[string]*testproc.Process{}
 	removed := make(chan struct{})
 	for i, id := range ids {
 		args := append([]string{"--id", id, "--data-dir", filepath.Join(dir, id)}, c.flags...)
@@ -200,8 +200,7 @@ func TestTools_Cluster(t *testing.T) {
 	}
 
 	// A node leaves, and an operator removes another one and changes his mind.
-	assert.NoError(t, nodes["four"].Process.Signal(syscall.SIGTERM))
-	assert.NoError(t, nodes["four"].Wait())
+	assert.NoError(t, nodes["four"].Stop(syscall.SIGTERM))
 	if out, err := c.run("members"); err != nil || strings.Contains(out, "four") {
 		t.Errorf("four has left: %v\n%s", err, out)
 	}
@@ -326,7 +325,7 @@ func TestTools_SplitBrain(t *testing.T) {
 	ports := testport.Successive(t, 2)
 	dir := t.TempDir()
 
-	start := func(id string, port int, args ...string) *exec.Cmd {
+	start := func(id string, port int, args ...string) *testproc.Process {
 		args = append(args, "--bucket", filepath.Join(dir, id+".bucket")) // one bucket would prevent the split brain
 		return startNodeProcess(t, io.Discard, append(args, "--id", id, "--port", fmt.Sprint(port), "--data-dir", filepath.Join(dir, id))...)
 	}
@@ -350,8 +349,7 @@ func TestTools_SplitBrain(t *testing.T) {
 	waitFor(ports[0], "leader a")
 	waitFor(ports[1], "leader b")
 
-	_ = b.Process.Kill()
-	_ = b.Wait() // it was killed
+	b.Kill()
 	start("b", ports[1], "--join", fmt.Sprint("localhost:", ports[0]))
 	waitFor(ports[1], "SPLIT_BRAIN")
 	for _, line := range []string{"change b", "change b --yes", "remove a --yes", "admin delete-account alice --yes"} {

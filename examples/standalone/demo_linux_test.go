@@ -22,6 +22,7 @@ import (
 	"example.com/chat/examples/internal/config"
 	"example.com/chat/examples/standalone/internal/demo"
 	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/internal/dev/testproc"
 )
 
 // demoProcess is the demo in a process of its own.
@@ -29,7 +30,7 @@ type demoProcess struct {
 	t      *testing.T
 	input  io.Writer
 	tmp    string // its directory for temporary files
-	cmd    *exec.Cmd
+	cmd    *testproc.Process
 	exited chan struct{}
 
 	mu   sync.Mutex // guards text
@@ -40,22 +41,20 @@ func startDemoProcess(t *testing.T) *demoProcess {
 	t.Helper()
 	self, err := os.Executable()
 	assert.NoError(t, err)
-	p := &demoProcess{t: t, tmp: t.TempDir(), cmd: exec.Command(self), exited: make(chan struct{})}
-	p.cmd.Stdout = p
-	p.cmd.Stderr = p
-	p.cmd.Env = append(os.Environ(), "TMPDIR="+p.tmp)
-	p.input, err = p.cmd.StdinPipe()
+	p := &demoProcess{t: t, tmp: t.TempDir(), exited: make(chan struct{})}
+	cmd := exec.Command(self)
+	cmd.Stdout = p
+	cmd.Stderr = p
+	cmd.Env = append(os.Environ(), "TMPDIR="+p.tmp)
+	p.input, err = cmd.StdinPipe()
 	assert.NoError(t, err)
 
-	assert.NoError(t, p.cmd.Start())
+	p.cmd = testproc.Start(t, cmd)
 	go func() {
 		_ = p.cmd.Wait() // checkExit checks the exit code
 		close(p.exited)
 	}()
-	t.Cleanup(func() {
-		_ = p.cmd.Process.Signal(syscall.SIGTERM) // it may have exited
-		<-p.exited
-	})
+	t.Cleanup(func() { _ = p.cmd.Stop(syscall.SIGTERM) }) // it may have exited
 	return p
 }
 

@@ -22,6 +22,7 @@ import (
 	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/dev/s3test"
 	"example.com/chat/internal/dev/testport"
+	"example.com/chat/internal/dev/testproc"
 	"example.com/chat/rpc/client"
 )
 
@@ -65,7 +66,7 @@ func runDisaster(t *testing.T, s3 *s3test.Server) {
 		d.addrs = append(d.addrs, fmt.Sprint("localhost:", port))
 	}
 
-	nodes := map[string]*exec.Cmd{}
+	nodes := map[string]*testproc.Process{}
 	for i, id := range []string{"a", "b", "c"} {
 		nodes[id] = d.startNode(id, ports[i], "--expect", "3", "--join", strings.Join(d.addrs, ","))
 	}
@@ -166,18 +167,13 @@ func (d *disaster) Write(p []byte) (int, error) {
 	return d.Output().Write(p)
 }
 
-func (d *disaster) startNode(id string, port int, args ...string) *exec.Cmd {
+func (d *disaster) startNode(id string, port int, args ...string) *testproc.Process {
 	self, err := os.Executable()
 	d.must(err)
 	cmd := exec.Command(self, append(args, "--id", id, "--port", fmt.Sprint(port), "--data-dir", filepath.Join(d.dir, id),
 		"--bucket", d.bucket, "--backup-window", "1h")...)
 	cmd.Stderr = d
-	d.must(cmd.Start())
-	d.Cleanup(func() {
-		_ = cmd.Process.Kill() // it may have ended
-		_ = cmd.Wait()
-	})
-	return cmd
+	return testproc.Start(d.T, cmd)
 }
 
 // tool runs a tool on the cluster.

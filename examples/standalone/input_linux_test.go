@@ -7,7 +7,6 @@ import (
 	"io"
 	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -116,21 +115,12 @@ func TestRun_Full(t *testing.T) {
 	checkFailure(t, code, out, "no space left", advice)
 
 	assert.NoError(t, os.Remove(fill))
-	self, err := os.Executable()
-	assert.NoError(t, err)
-	cmd := exec.Command(self, node...)
-	cmd.Stdout = t.Output()
-	cmd.Stderr = cmd.Stdout
-	assert.NoError(t, cmd.Start())
+	running := startNodeProcess(t, t.Output(), node...)
 	ctx, cancel := context.WithCancel(t.Context())
 	go func() {
-		_ = cmd.Wait() // its output contains the reason
+		_ = running.Wait() // its output contains the reason
 		cancel()
 	}()
-	t.Cleanup(func() {
-		_ = cmd.Process.Kill() // fails if it has exited
-		<-ctx.Done()
-	})
 
 	c := dial(t, addr)
 	if _, err := c.Register(t.Context(), "alice", "correct horse"); err != nil {

@@ -30,6 +30,7 @@ import (
 	"example.com/chat/examples/standalone/internal/demo"
 	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/dev/testport"
+	"example.com/chat/internal/dev/testproc"
 )
 
 // waitTimeout ends a wait for a process that hangs. With the race detector on a
@@ -83,8 +84,7 @@ func TestRunDemo_ParentKilled(t *testing.T) {
 	defer func() { _ = stdin.Close() }()
 	out, err := cmd.StdoutPipe()
 	assert.NoError(t, err)
-	cmd.Stderr = t.Output()
-	assert.NoError(t, cmd.Start())
+	parent := testproc.Start(t, cmd)
 
 	var pids []int
 	for lines := bufio.NewScanner(out); len(pids) < demo.DefaultNodes && lines.Scan(); {
@@ -98,8 +98,7 @@ func TestRunDemo_ParentKilled(t *testing.T) {
 		t.Fatalf("the program started %d nodes", len(pids))
 	}
 
-	assert.NoError(t, cmd.Process.Kill())
-	_ = cmd.Wait() // it was killed
+	assert.Error(t, parent.Stop(os.Kill))
 	for deadline := time.Now().Add(waitTimeout); ; time.Sleep(20 * time.Millisecond) {
 		alive := 0
 		for _, pid := range pids {

@@ -7,7 +7,6 @@ import (
 	"io"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strconv"
@@ -20,6 +19,7 @@ import (
 	"example.com/chat/examples/internal/config"
 	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/dev/testport"
+	"example.com/chat/internal/dev/testproc"
 )
 
 // podCluster runs the pods of deploy/chat.yaml as processes with the arguments
@@ -32,7 +32,7 @@ type podCluster struct {
 	ports        []int
 	metricsPorts []int
 	probes       map[string]string // paths by the name of the probe
-	runningPod   map[int]*exec.Cmd
+	runningPod   map[int]*testproc.Process
 }
 
 func newPodCluster(t *testing.T, pods int) *podCluster {
@@ -40,7 +40,7 @@ func newPodCluster(t *testing.T, pods int) *podCluster {
 	text, err := os.ReadFile(filepath.Join("deploy", "chat.yaml"))
 	assert.NoError(t, err)
 
-	c := &podCluster{t: t, dir: t.TempDir(), probes: map[string]string{}, runningPod: map[int]*exec.Cmd{}}
+	c := &podCluster{t: t, dir: t.TempDir(), probes: map[string]string{}, runningPod: map[int]*testproc.Process{}}
 	for _, m := range regexp.MustCompile(`(?m)^ +- (node|--\S+)`).FindAllSubmatch(text, -1) {
 		c.args = append(c.args, string(m[1]))
 	}
@@ -94,8 +94,7 @@ func (c *podCluster) start(pods ...int) {
 // loseVolume kills a pod and deletes its data.
 func (c *podCluster) loseVolume(pod int) {
 	c.t.Helper()
-	_ = c.runningPod[pod].Process.Kill() // cannot fail for a running process
-	_ = c.runningPod[pod].Wait()
+	c.runningPod[pod].Kill()
 	assert.NoError(c.t, os.RemoveAll(filepath.Join(c.dir, fmt.Sprintf("chat-%d", pod))))
 }
 

@@ -66,8 +66,8 @@ func TestService(t *testing.T) {
 
 	exited := make(chan *os.ProcessState, 1)
 	go func() {
-		state, _ := node.Process.Wait()
-		exited <- state
+		_ = node.Wait() // the state has the result
+		exited <- node.ProcessState
 	}()
 	waitFor := func(event chan struct{}) {
 		t.Helper()

@@ -18,6 +18,7 @@ import (
 	"example.com/chat/examples/internal/config"
 	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/dev/testport"
+	"example.com/chat/internal/dev/testproc"
 	"example.com/chat/rpc/client"
 )
 
@@ -39,27 +40,21 @@ func runProgram(t *testing.T, args ...string) (code int, out string) {
 
 // startNodeProcess starts the program with an output, and kills it at the end
 // of the test.
-func startNodeProcess(t *testing.T, out io.Writer, args ...string) *exec.Cmd {
+func startNodeProcess(t *testing.T, out io.Writer, args ...string) *testproc.Process {
 	t.Helper()
 	return startProcessWithEnv(t, out, nil, args...)
 }
 
 // startProcessWithEnv is startNodeProcess with additional environment
 // variables.
-func startProcessWithEnv(t *testing.T, out io.Writer, env []string, args ...string) *exec.Cmd {
+func startProcessWithEnv(t *testing.T, out io.Writer, env []string, args ...string) *testproc.Process {
 	t.Helper()
 	self, err := os.Executable()
 	assert.NoError(t, err)
 	cmd := exec.Command(self, args...)
 	cmd.Env = append(os.Environ(), env...)
 	cmd.Stdout = out
-	cmd.Stderr = t.Output()
-	assert.NoError(t, cmd.Start())
-	t.Cleanup(func() {
-		_ = cmd.Process.Kill() // it may have exited
-		_ = cmd.Wait()
-	})
-	return cmd
+	return testproc.Start(t, cmd)
 }
 
 func dial(t *testing.T, addr string) *client.Client {
@@ -82,7 +77,7 @@ func TestTakeBucket_Replaced(t *testing.T) {
 	tool := func(args ...string) (code int, out string) {
 		return runProgram(t, append(args, "--servers", "localhost:"+port, "--secret-file", filepath.Join(dir, config.SecretName))...)
 	}
-	start := func() *exec.Cmd {
+	start := func() *testproc.Process {
 		return startNodeProcess(t, t.Output(), "--id", "one", "--port", port, "--data-dir", filepath.Join(dir, "data"), "--bucket", files)
 	}
 
@@ -93,8 +88,7 @@ func TestTakeBucket_Replaced(t *testing.T) {
 	}
 	id, _, _ := strings.Cut(strings.TrimPrefix(out, "cluster "), ",")
 
-	_ = node.Process.Kill()
-	_ = node.Wait()
+	node.Kill()
 	lease := `{"version": "v", "cluster": "new", "generation": "m", "replaced": ["` + id + `"]}`
 	assert.NoError(t, os.WriteFile(filepath.Join(files, "owner"), []byte(lease), 0o600))
 

@@ -25,6 +25,7 @@ import (
 
 	"example.com/chat"
 	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/internal/dev/testproc"
 	"example.com/chat/rpc/admin"
 	"example.com/chat/rpc/adminpb"
 	"example.com/chat/rpc/chatpb"
@@ -298,10 +299,10 @@ func startAlertmanager(ctx context.Context, t *testing.T, config string) string 
 	cmd.Dir = dir
 	logs, err := cmd.StderrPipe()
 	assert.NoError(t, err)
-	assert.NoError(t, cmd.Start())
+	process := testproc.Start(t, cmd)
 	t.Cleanup(func() {
+		_ = process.Signal(os.Kill) // it may have ended
 		_, _ = io.Copy(t.Output(), logs)
-		_ = cmd.Wait() // it was killed
 	})
 
 	listening := regexp.MustCompile(`Listening on.* address=(127\.0\.0\.1:[1-9]\d*)`)

@@ -19,6 +19,7 @@ import (
 	"example.com/chat"
 	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/dev/randomized"
+	"example.com/chat/internal/dev/testproc"
 	"example.com/chat/rpc/chattest"
 )
 
@@ -63,7 +64,7 @@ func runRandomMirrors(t *testing.T, seed uint64) {
 	assert.NoError(t, err)
 	replies, err := cmd.StdinPipe()
 	assert.NoError(t, err)
-	assert.NoError(t, cmd.Start())
+	script := testproc.Start(t, cmd)
 
 	for lines := bufio.NewScanner(commands); lines.Scan(); {
 		var verb string
@@ -94,7 +95,7 @@ func runRandomMirrors(t *testing.T, seed uint64) {
 		_, _ = fmt.Fprintln(replies) // Wait reports if the script has ended
 	}
 
-	if err := cmd.Wait(); err != nil {
+	if err := script.Wait(); err != nil {
 		t.Errorf("%v\n%s", err, &trace)
 	}
 }

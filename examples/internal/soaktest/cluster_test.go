@@ -18,13 +18,14 @@ import (
 
 	"example.com/chat/internal/dev/loopdisk"
 	"example.com/chat/internal/dev/must"
+	"example.com/chat/internal/dev/testproc"
 	"example.com/chat/membership/cluster"
 )
 
 // process is the node at one address. It gets a new ID when it is replaced.
 type process struct {
 	nodeConfig
-	cmd *exec.Cmd
+	cmd *testproc.Process
 }
 
 // start starts or restarts a process, which ends with the test.
@@ -42,18 +43,12 @@ func (s *soak) start(p *process) {
 	cmd.Stderr = log
 	must.Get(cmd.StdinPipe())
 
-	assert.NoError(s, cmd.Start())
-	p.cmd = cmd
-	s.Cleanup(func() {
-		_ = cmd.Process.Kill() // it may have ended
-		_ = cmd.Wait()
-	})
+	p.cmd = testproc.Start(s.T, cmd)
 }
 
 // kill kills a process, which must not have exited by itself.
 func (s *soak) kill(p *process) {
-	_ = p.cmd.Process.Kill()
-	_ = p.cmd.Wait() // the state has the result
+	p.cmd.Kill()
 	if p.cmd.ProcessState.Exited() {
 		s.Fatalf("%s has ended with %v", p.ID, p.cmd.ProcessState)
 	}

@@ -15,7 +15,7 @@ import (
 // a test: calls that read variables or start programs, and the imports of the
 // packages that make such calls for others.
 const readsSettings = `os\.(Getenv|LookupEnv)\(|exec\.Command|credentials\.Env|gomemlimit|` +
-	`chat/(examples/internal/(cli|config|connect)|fsm/bucket/s3|internal/dev/(checkout|loopdisk|mutant|s3test))"`
+	`chat/(examples/internal/(cli|config|connect)|fsm/bucket/s3|internal/dev/(checkout|loopdisk|mutant|s3test|testproc))"`
 
 // TestIsolation expects that each package with such code hides these settings
 // from its tests. That includes the nested modules, except deploytest, which

@@ -360,8 +360,7 @@ func (a adminTest) testCluster() {
 	a.page.sees(".list li", "push")
 
 	for _, n := range a.nodes[1:] {
-		assert.NoError(a.t, n.Process.Kill())
-		_ = n.Wait() // reports the signal
+		n.Kill()
 	}
 	a.page.click("nav button", "Accounts")
 	a.page.click(".notice button", "Show cluster status")

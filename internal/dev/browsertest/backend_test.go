@@ -1,7 +1,6 @@
 package browsertest
 
 import (
-	"context"
 	"crypto/rand"
 	"encoding/base64"
 	"encoding/json"
@@ -14,7 +13,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -22,26 +20,16 @@ import (
 
 	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/dev/testport"
+	"example.com/chat/internal/dev/testproc"
 )
 
 // startServer runs a program for Node.js until stop is called or the test ends.
 func startServer(t *testing.T, dir, addr string, env []string, args ...string) (stop func()) {
 	t.Helper()
-	ctx, cancel := context.WithCancel(t.Context())
-	cmd := exec.CommandContext(ctx, "node", args...)
+	cmd := exec.Command("node", args...)
 	cmd.Dir = dir
 	cmd.Env = append(os.Environ(), env...)
-	cmd.Stderr = t.Output()
-	// A child such as esbuild can outlive the program, and Wait would wait for it.
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
-	assert.NoError(t, cmd.Start())
-
-	stop = func() {
-		cancel()
-		_ = cmd.Wait() // reports the kill
-	}
-	t.Cleanup(stop)
+	server := testproc.StartGroup(t, cmd) // it may have a child such as esbuild
 
 	waitUntil(t, args[0]+" listens", func() bool {
 		conn, err := net.Dial("tcp", addr)
@@ -50,7 +38,7 @@ func startServer(t *testing.T, dir, addr string, env []string, args ...string) (
 		}
 		return conn.Close() == nil
 	})
-	return stop
+	return server.Kill
 }
 
 func writeFiles(t *testing.T, dir string, files map[string]string) {

@@ -3,6 +3,7 @@ package browsertest
 import (
 	"crypto/rand"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"os"
@@ -14,39 +15,40 @@ import (
 
 	"github.com/alecthomas/assert/v2"
 
+	"example.com/chat/internal/dev/must"
 	"example.com/chat/internal/dev/testport"
+	"example.com/chat/internal/dev/testproc"
 )
 
-// cluster is a cluster of three nodes for a test that would disturb the other
-// users of the demo.
+// cluster is a cluster of processes of standalone that belongs to one test.
 type cluster struct {
-	url        string // of the first node
-	addrs      []string
-	secretFile string
-	nodes      []*exec.Cmd
+	url                string   // of the first node
+	addrs              []string // of the nodes that have founded the cluster
+	secretFile, bucket string
+	flags              []string       // of all nodes
+	nodes              []*clusterNode // also those that do not run
 }
 
-// startCluster starts a cluster with a sink and further flags, and waits until
-// all nodes are ready.
+// clusterNode is a node of a [cluster].
+type clusterNode struct {
+	*testproc.Process // the latest one
+	id, addr, dir     string
+	flags             []string
+}
+
+// startCluster starts three nodes with a sink and further flags, and waits until
+// all are ready.
 func startCluster(t *testing.T, flags ...string) cluster {
 	t.Helper()
-	dir := t.TempDir()
-	c := cluster{secretFile: filepath.Join(dir, "secret")}
-	for range 3 {
-		c.addrs = append(c.addrs, testport.Addr(t))
-	}
-	c.url = "http://" + c.addrs[0]
-	assert.NoError(t, os.WriteFile(c.secretFile, []byte(rand.Text()+rand.Text()), 0o600))
+	return startClusterOf(t, 3, slices.Concat([]string{"--push", "mailto:a@example.com"}, flags)...)
+}
 
-	for i, addr := range c.addrs {
-		id := fmt.Sprint("node", i+1)
-		host, port, _ := net.SplitHostPort(addr) // it has both
-		args := []string{
-			"--id", id, "--host", host, "--port", port, "--data-dir", filepath.Join(dir, id),
-			"--expect", "3", "--join", strings.Join(c.addrs, ","), "--secret-file", c.secretFile, "--push", "mailto:a@example.com",
-			"--bucket", filepath.Join(dir, "bucket"), "--stop-with-stdin",
-		}
-		c.nodes = append(c.nodes, startNode(t, append(args, flags...)))
+// startClusterOf starts a number of nodes, and waits until all are ready.
+func startClusterOf(t *testing.T, size int, flags ...string) cluster {
+	t.Helper()
+	c := newCluster(t, size, t.TempDir(), flags...)
+	for _, n := range c.nodes {
+		c.start(t, n, standalone(t), t.Output())
 	}
 
 	for _, addr := range c.addrs {
@@ -55,15 +57,63 @@ func startCluster(t *testing.T, flags ...string) cluster {
 	return c
 }
 
-func startNode(t *testing.T, args []string) *exec.Cmd {
+// newCluster returns a cluster whose nodes have not started.
+func newCluster(t *testing.T, size int, bucket string, flags ...string) cluster {
 	t.Helper()
-	cmd := exec.CommandContext(t.Context(), standalone(t), args...)
-	cmd.Stderr = t.Output()
-	_, err := cmd.StdinPipe()
-	assert.NoError(t, err)
-	assert.NoError(t, cmd.Start())
-	t.Cleanup(func() { _ = cmd.Wait() }) // the context or the test has killed it
-	return cmd
+	c := cluster{secretFile: filepath.Join(t.TempDir(), "secret"), bucket: bucket}
+	c.flags = slices.Concat([]string{"--secret-file", c.secretFile, "--bucket", bucket, "--stop-with-stdin"}, flags)
+	assert.NoError(t, os.WriteFile(c.secretFile, []byte(rand.Text()+rand.Text()), 0o600))
+
+	for range size {
+		c.addrs = append(c.addrs, c.addNode(t).addr)
+	}
+	c.url = "http://" + c.addrs[0]
+
+	if size > 1 {
+		for _, n := range c.nodes {
+			n.flags = []string{"--expect", fmt.Sprint(size), "--join", strings.Join(c.addrs, ",")}
+		}
+	}
+	return c
+}
+
+// addNode returns a further node, which has not started.
+func (c *cluster) addNode(t *testing.T, flags ...string) *clusterNode {
+	n := &clusterNode{
+		id:    fmt.Sprint("node", len(c.nodes)+1),
+		addr:  testport.Addr(t),
+		dir:   filepath.Join(t.TempDir(), "data"),
+		flags: flags,
+	}
+	c.nodes = append(c.nodes, n)
+	return n
+}
+
+// identity returns the flags that the node shares with the command restore.
+func (n *clusterNode) identity() []string {
+	host, port, _ := net.SplitHostPort(n.addr) // it has both
+	return []string{"--id", n.id, "--host", host, "--port", port, "--data-dir", n.dir}
+}
+
+// start starts a node with a version of standalone, and does not wait.
+func (c cluster) start(t *testing.T, n *clusterNode, program string, log io.Writer) {
+	t.Helper()
+	cmd := exec.CommandContext(t.Context(), program, slices.Concat(n.identity(), n.flags, c.flags)...)
+	cmd.Stderr = log
+	must.Get(cmd.StdinPipe()) // for --stop-with-stdin
+	n.Process = testproc.Start(t, cmd)
+}
+
+// connect returns the arguments of a tool with the flags that connect it to
+// some nodes.
+func (c cluster) connect(addrs []string, args ...string) []string {
+	return slices.Concat(args, []string{"--servers", strings.Join(addrs, ","), "--secret-file", c.secretFile})
+}
+
+// runTool runs an operator's tool that must succeed.
+func (c cluster) runTool(t *testing.T, args ...string) {
+	t.Helper()
+	runCommand(t, "", standalone(t), c.connect(c.addrs[:1], args...)...)
 }
 
 func waitUntilReady(t *testing.T, addr string) {
@@ -82,16 +132,17 @@ func waitUntilReady(t *testing.T, addr string) {
 // starts the node again, and waits until it is ready.
 func (c cluster) kill(t *testing.T, id string) (restart func()) {
 	t.Helper()
-	i := slices.IndexFunc(c.nodes, func(cmd *exec.Cmd) bool { return slices.Contains(cmd.Args, id) })
+	i := slices.IndexFunc(c.nodes, func(n *clusterNode) bool { return n.id == id })
 	if i < 0 {
 		t.Fatalf("there is no node %q", id)
 	}
 
-	assert.NoError(t, c.nodes[i].Process.Kill())
-	_ = c.nodes[i].Wait() // reports the signal
+	n := c.nodes[i]
+	assert.NoError(t, n.Signal(os.Kill))
+	_ = n.Wait() // reports the signal
 	return func() {
-		c.nodes[i] = startNode(t, c.nodes[i].Args[1:])
-		waitUntilReady(t, c.addrs[i])
+		c.start(t, n, standalone(t), t.Output())
+		waitUntilReady(t, n.addr)
 	}
 }
 
@@ -99,8 +150,8 @@ func (c cluster) kill(t *testing.T, id string) (restart func()) {
 func (c cluster) site(t *testing.T) testSite {
 	t.Helper()
 	var nodes []node
-	for i, addr := range c.addrs {
-		nodes = append(nodes, node{ID: fmt.Sprint("node", i+1), URL: "http://" + addr})
+	for _, n := range c.nodes {
+		nodes = append(nodes, node{ID: n.id, URL: "http://" + n.addr})
 	}
 	return proxySite(t, nodes)
 }
@@ -126,8 +177,5 @@ func (c cluster) openPage(a person, path string) person {
 
 func (c cluster) makeOperator(a person) {
 	a.t.Helper()
-	cmd := exec.Command(standalone(a.t), "admin", "update-account", a.name, "--operator", "--servers", c.addrs[0], "--secret-file", c.secretFile)
-	if out, err := cmd.CombinedOutput(); err != nil {
-		a.t.Fatalf("%v: %v\n%s", cmd, err, out)
-	}
+	c.runTool(a.t, "admin", "update-account", a.name, "--operator")
 }

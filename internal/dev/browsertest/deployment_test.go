@@ -4,7 +4,6 @@ package browsertest
 
 import (
 	"bufio"
-	"errors"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -12,7 +11,6 @@ import (
 	"net/url"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -24,6 +22,7 @@ import (
 	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/dev/s3test"
 	"example.com/chat/internal/dev/testport"
+	"example.com/chat/internal/dev/testproc"
 )
 
 const (
@@ -46,7 +45,7 @@ type platform struct {
 	program   string
 	env       []string
 	volume    string // "" gives each process an empty directory
-	process   *exec.Cmd
+	process   *testproc.Process
 	outageEnd atomic.Int64 // in Unix nanoseconds
 }
 
@@ -81,7 +80,7 @@ func startPlatform(t *testing.T, program string, s3 *s3test.Server, hasVolume bo
 		"SHOP_MAIL_DELAY=1h")
 	t.Cleanup(func() {
 		if p.process != nil {
-			_ = p.process.Wait() // the context has killed it
+			p.process.Kill()
 		}
 	})
 
@@ -91,11 +90,14 @@ func startPlatform(t *testing.T, program string, s3 *s3test.Server, hasVolume bo
 
 // start starts a process, and waits until it serves.
 func (p *platform) start() error {
-	p.process = exec.CommandContext(p.t.Context(), p.program)
-	p.process.Env = append(p.env, "TMPDIR="+p.t.TempDir())
-	p.process.Stderr = p.t.Output()
-	out, outErr := p.process.StdoutPipe()
-	if err := errors.Join(outErr, p.process.Start()); err != nil {
+	cmd := exec.CommandContext(p.t.Context(), p.program)
+	cmd.Env = append(p.env, "TMPDIR="+p.t.TempDir())
+	cmd.Stderr = p.t.Output()
+	out, err := cmd.StdoutPipe()
+	if err != nil {
+		return err
+	}
+	if p.process, err = testproc.Launch(cmd); err != nil { // Start is only for the goroutine of the test
 		return err
 	}
 
@@ -112,7 +114,7 @@ func (p *platform) deploy(hasOutage bool) error {
 		time.Sleep(outageLead)
 	}
 
-	if err := errors.Join(p.process.Process.Signal(syscall.SIGTERM), p.process.Wait()); err != nil {
+	if err := p.process.Stop(syscall.SIGTERM); err != nil {
 		return fmt.Errorf("stop the shop: %w", err)
 	}
 	return p.start()
@@ -126,8 +128,7 @@ func TestDeployments(t *testing.T) {
 	waits.enter(t)
 	needBrowser(t)
 	s3 := s3test.StartMinIOWithoutEnv(t)
-	program := filepath.Join(tempDir, "embed")
-	assert.NoError(t, build(program, "./examples/embed"))
+	program := testproc.Program(t, "examples/embed")
 
 	deployments := heavy.Choose(2, 20)
 	for name, hasVolume := range map[string]bool{"with a volume": true, "without a volume": false} {

@@ -14,13 +14,13 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
 	"github.com/alecthomas/assert/v2"
 
 	"example.com/chat/internal/dev/must"
+	"example.com/chat/internal/dev/testproc"
 	"example.com/chat/rpc/client"
 )
 
@@ -137,15 +137,17 @@ func findWebKit() engine {
 func (e engine) visit(t *testing.T, address string, results <-chan string) (result string) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
-	cmd := exec.CommandContext(ctx, e.command[0], append(e.command[1:], address)...)
+	defer cancel()
+	_, err := exec.LookPath(e.command[0])
+	assert.NoError(t, err, "install it with: apt-get install %s", e.packages)
+
+	cmd := exec.Command(e.command[0], append(e.command[1:], address)...)
 	cmd.Env = append(os.Environ(), "HOME="+t.TempDir(), "WEBKIT_DISABLE_SANDBOX_THIS_IS_DANGEROUS=1")
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
-	defer func() {
-		cancel()
-		_ = cmd.Wait() // reports the kill
-	}()
-	assert.NoError(t, cmd.Start(), "install it with: apt-get install %s", e.packages)
+	// A daemon of the browser may leave the group, and would keep a pipe open.
+	log := must.Get(os.Create(filepath.Join(t.TempDir(), "log")))
+	defer log.Close()
+	cmd.Stderr = log
+	defer testproc.StartGroup(t, cmd).Kill()
 
 	select {
 	case result = <-results:

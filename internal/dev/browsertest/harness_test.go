@@ -44,6 +44,8 @@
 //	carol := openClient(t, newProfile(t), "carol")
 //	killLeader(t)
 //	eval[any](t, carol, `chat.rooms.listRooms({}).then(() => 0)`)
+//
+// A test that needs other flags, or would disturb the demo, has a [cluster].
 package browsertest
 
 import (
@@ -55,10 +57,8 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -67,6 +67,8 @@ import (
 	"github.com/chromedp/cdproto/page"
 	"github.com/chromedp/cdproto/target"
 	"github.com/chromedp/chromedp"
+
+	"example.com/chat/internal/dev/testproc"
 )
 
 const (
@@ -81,17 +83,11 @@ var (
 	tempDir string          // deleted after the last test
 )
 
-var buildStandalone = sync.OnceValue(func() error {
-	return build(filepath.Join(tempDir, "standalone"), "./examples/standalone")
-})
-
-// standalone returns the file of the program examples/standalone, which it
-// builds for the first test that needs it.
+// standalone returns the file of the program examples/standalone.
 func standalone(t *testing.T) string {
 	t.Helper()
 	needBrowser(t)
-	assert.NoError(t, buildStandalone())
-	return filepath.Join(tempDir, "standalone")
+	return testproc.Standalone(t)
 }
 
 func TestMain(m *testing.M) {
@@ -154,17 +150,6 @@ func runTests(m *testing.M) (code int, err error) {
 		err = sharedHost.stop()
 	}
 	return code, errors.Join(err, clients.err, faults.err)
-}
-
-// build builds a program of the repository, unless file is current. It omits
-// the symbols, which saves time.
-func build(file, source string) error {
-	cmd := exec.Command("go", "build", "-ldflags=-s -w", "-o", file, source)
-	cmd.Dir = "../../.."
-	if out, err := cmd.CombinedOutput(); err != nil {
-		return fmt.Errorf("build %s: %w\n%s", source, err, out)
-	}
-	return nil
 }
 
 // profile is a browser profile. Its tabs share storage, locks and connections

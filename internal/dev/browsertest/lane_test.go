@@ -12,6 +12,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"example.com/chat/internal/dev/testproc"
 )
 
 // lane is a group of tests of which only one or two run at a time. Many tests
@@ -82,11 +84,11 @@ func demoURL(t *testing.T) string {
 // demo is a process of the demo, which starts when a test needs it. It also
 // ends with this process, for example after a timeout.
 type demo struct {
-	once  sync.Once
-	err   error // of start
-	url   string
-	cmd   *exec.Cmd
-	input io.Closer
+	once    sync.Once
+	err     error // of start
+	url     string
+	process *testproc.Process
+	input   io.Closer
 }
 
 // demoStart keeps two demos from choosing the same free ports.
@@ -100,11 +102,11 @@ func (d *demo) start(program string) error {
 	cmd.Stderr = os.Stderr
 	in, inErr := cmd.StdinPipe()
 	out, outErr := cmd.StdoutPipe()
-	startErr := cmd.Start()
+	process, startErr := testproc.Launch(cmd)
 	if err := errors.Join(inErr, outErr, startErr); err != nil {
 		return err
 	}
-	d.cmd = cmd
+	d.process = process
 	d.input = in
 
 	defer func() { go io.Copy(io.Discard, out) }() // the process must not block on a full pipe
@@ -125,11 +127,11 @@ func (d *demo) start(program string) error {
 // -count, the next round starts the demo again.
 func (d *demo) stop() error {
 	defer func() { *d = demo{} }()
-	if d.cmd == nil {
+	if d.process == nil {
 		return nil
 	}
 
 	closeErr := d.input.Close()
-	waitErr := d.cmd.Wait()
+	waitErr := d.process.Wait()
 	return errors.Join(closeErr, waitErr)
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"testing"
 
@@ -176,9 +175,6 @@ func TestMirror_Import(t *testing.T) {
 		`"sender": "ada", "time": "2016-03-01T10:00:00Z", "text": "imported"}`
 	assert.NoError(t, os.WriteFile(file, []byte(line), 0o600))
 
-	cmd := exec.Command(standalone(t), "import", file, "--servers", c.addrs[0], "--secret-file", c.secretFile)
-	if out, err := cmd.CombinedOutput(); err != nil {
-		t.Fatalf("%v: %v\n%s", cmd, err, out)
-	}
+	c.runTool(t, "import", file)
 	waitFor(t, ann, `mirror.get(roomId).messages[0]?.text === "imported"`)
 }

@@ -11,7 +11,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -26,6 +25,7 @@ import (
 
 	"example.com/chat/internal/dev/must"
 	"example.com/chat/internal/dev/testport"
+	"example.com/chat/internal/dev/testproc"
 	"example.com/chat/rpc/admin"
 	"example.com/chat/rpc/adminpb"
 	"example.com/chat/rpc/client"
@@ -38,7 +38,7 @@ type tenantSite struct {
 	dir         string
 	url         string // of the application
 	proxyAddr   string
-	proxy       *exec.Cmd
+	proxy       *testproc.Process
 	tokenSecret string
 	homes       sync.Map // the name of the cluster, by tenant
 }
@@ -46,8 +46,7 @@ type tenantSite struct {
 // tenantCluster is a cluster of a tenantSite.
 type tenantCluster struct {
 	*admin.Client
-	addr  string
-	flags []string // that connect a tool
+	cluster cluster
 }
 
 func startTenantSite(t *testing.T) (s *tenantSite, a, b tenantCluster) {
@@ -61,12 +60,12 @@ func startTenantSite(t *testing.T) (s *tenantSite, a, b tenantCluster) {
 	application := httptest.NewServer(s)
 	t.Cleanup(application.Close)
 	s.url = application.URL
-	a = s.startCluster("a", testport.Addr(t))
-	b = s.startCluster("b", testport.Addr(t))
+	a = s.startCluster("a")
+	b = s.startCluster("b")
 
 	pairs := []string{"/etc/chat/tenants.map", "tenants.map", ":443 ssl crt /etc/chat/proxy.pem alpn h2,http/1.1", s.proxyAddr}
 	for i := 1; i <= 3; i++ {
-		pairs = append(pairs, fmt.Sprintf("a%d.example:8443", i), a.addr, fmt.Sprintf("b%d.example:8443", i), b.addr)
+		pairs = append(pairs, fmt.Sprintf("a%d.example:8443", i), a.cluster.addrs[0], fmt.Sprintf("b%d.example:8443", i), b.cluster.addrs[0])
 	}
 	config := must.Get(os.ReadFile("../../../examples/standalone/deploy/haproxy-tenants.cfg"))
 	writeFiles(t, s.dir, map[string]string{"haproxy.cfg": strings.NewReplacer(pairs...).Replace(string(config))})
@@ -75,23 +74,16 @@ func startTenantSite(t *testing.T) (s *tenantSite, a, b tenantCluster) {
 	return s, a, b
 }
 
-func (s *tenantSite) startCluster(name, addr string) tenantCluster {
+func (s *tenantSite) startCluster(name string) tenantCluster {
 	s.t.Helper()
-	dir := filepath.Join(s.dir, name)
-	secret := rand.Text() + rand.Text()
-	writeFiles(s.t, dir, map[string]string{"secret": secret, "jwt-secret": s.tokenSecret})
+	writeFiles(s.t, s.dir, map[string]string{"jwt-secret": s.tokenSecret})
+	c := startClusterOf(s.t, 1, "--jwt-secret-file", filepath.Join(s.dir, "jwt-secret"), "--jwt-audience", name,
+		"--origins", s.url, "--proxies", "127.0.0.1")
 
-	host, port, _ := net.SplitHostPort(addr) // it has both
-	startNode(s.t, []string{
-		"--id", name, "--host", host, "--port", port, "--data-dir", dir + "/data", "--secret-file", dir + "/secret",
-		"--bucket", dir + "/bucket", "--jwt-secret-file", dir + "/jwt-secret", "--jwt-audience", name,
-		"--origins", s.url, "--proxies", "127.0.0.1", "--stop-with-stdin",
-	})
-	waitUntilReady(s.t, addr)
-
-	c := must.Get(admin.Dial(s.t.Context(), admin.Options{Addresses: []string{addr}, ClusterSecret: []byte(secret)}))
-	s.t.Cleanup(func() { assert.NoError(s.t, c.Close()) })
-	return tenantCluster{c, addr, []string{"--servers", addr, "--secret-file", dir + "/secret"}}
+	secret := must.Get(os.ReadFile(c.secretFile))
+	operator := must.Get(admin.Dial(s.t.Context(), admin.Options{Addresses: c.addrs, ClusterSecret: secret}))
+	s.t.Cleanup(func() { assert.NoError(s.t, operator.Close()) })
+	return tenantCluster{operator, c}
 }
 
 // route gives a tenant the tokens of a cluster, changes the map, and reloads
@@ -110,10 +102,7 @@ func (s *tenantSite) route(tenant, cluster string) {
 		proxy.Args = append(proxy.Args, "-sf", fmt.Sprint(s.proxy.Process.Pid))
 	}
 	proxy.Dir = s.dir
-	proxy.Stderr = s.t.Output()
-	assert.NoError(s.t, proxy.Start())
-	s.t.Cleanup(func() { _ = proxy.Wait() }) // the context has killed it
-	s.proxy = proxy
+	s.proxy = testproc.Start(s.t, proxy)
 
 	waitUntil(s.t, "haproxy leads "+tenant+" to "+cluster, func() bool {
 		url := "http://" + s.proxyAddr + "/" + tenant + "/chat/raftchat.v1.AccountService/GetOwnAccount"
@@ -166,7 +155,7 @@ func (s *tenantSite) open(tenant, user string) person {
 // dial connects a user directly to the cluster with a name.
 func (s *tenantSite) dial(c tenantCluster, cluster, user string) *client.Client {
 	s.t.Helper()
-	connection := must.Get(client.Dial(s.t.Context(), []string{c.addr}, client.WithToken(s.sign(user, cluster))))
+	connection := must.Get(client.Dial(s.t.Context(), c.cluster.addrs, client.WithToken(s.sign(user, cluster))))
 	s.t.Cleanup(func() { assert.NoError(s.t, connection.Close()) })
 	return connection
 }
@@ -174,7 +163,7 @@ func (s *tenantSite) dial(c tenantCluster, cluster, user string) *client.Client 
 // runTool runs a tool of standalone on a cluster.
 func (s *tenantSite) runTool(c tenantCluster, line string) string {
 	s.t.Helper()
-	return runCommand(s.t, s.dir, standalone(s.t), append(strings.Fields(line), c.flags...)...)
+	return runCommand(s.t, s.dir, standalone(s.t), c.cluster.connect(c.cluster.addrs, strings.Fields(line)...)...)
 }
 
 // findRoom returns the ID of a room that a user has.

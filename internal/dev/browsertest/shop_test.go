@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"github.com/alecthomas/assert/v2"
+
+	"example.com/chat/internal/dev/testproc"
 )
 
 // buildShop builds the tests of examples/embed, of which one serves the shop on
@@ -39,12 +41,10 @@ func startShop(t *testing.T, dir string) shop {
 
 	cmd := exec.CommandContext(t.Context(), filepath.Join(tempDir, "shop"), "-test.run=TestCluster_ForBrowser")
 	cmd.Env = append(os.Environ(), "SHOP_FOR_BROWSER="+dir)
-	cmd.Stderr = t.Output()
 	_, inErr := cmd.StdinPipe() // ends the shop if this process dies
 	out, outErr := cmd.StdoutPipe()
-	startErr := cmd.Start()
-	assert.NoError(t, errors.Join(inErr, outErr, startErr))
-	t.Cleanup(func() { _ = cmd.Wait() }) // the context has killed it
+	assert.NoError(t, errors.Join(inErr, outErr))
+	testproc.Start(t, cmd)
 
 	s := shop{t: t, output: out}
 	_, err := fmt.Fscanln(out, &s.url)

@@ -111,7 +111,7 @@ func (u *upgradeTest) stopSenders(sink *webhookReceiver) {
 func (u *upgradeTest) checkContinuousBackup(versions ...*version) {
 	u.fleet.waitForBackup()
 	for _, v := range versions {
-		v.run("verify", "--bucket", u.fleet.bucket)
+		v.run("verify", "--bucket", u.fleet.cluster.bucket)
 		restored := u.fleet.restore(v)
 		u.corpus.check(restored)
 		for _, s := range u.senders {
@@ -139,7 +139,7 @@ func (u *upgradeTest) completeUpgrade(level int, older, newer *version) {
 	// The old version rejects a data directory, and the new one continues in it.
 	n := u.fleet.findFollower(newer)
 	u.stop(n)
-	out, err := exec.CommandContext(u.t.Context(), older.standalone, slices.Concat(n.identity(), u.fleet.flags)...).CombinedOutput()
+	out, err := exec.CommandContext(u.t.Context(), older.standalone, slices.Concat(n.identity(), u.fleet.cluster.flags)...).CombinedOutput()
 	assert.Error(u.t, err)
 	assert.Contains(u.t, string(out), fmt.Sprint("level ", level))
 
@@ -221,7 +221,7 @@ func (u *upgradeTest) replaceNodes(from, to *version) {
 func (u *upgradeTest) stop(n *fleetNode) {
 	u.fleet.signal(n, syscall.SIGTERM)
 	u.tabs.checkMessages()
-	assert.NoError(u.t, n.process.Wait(), "stop %s", n)
+	assert.NoError(u.t, n.Wait(), "stop %s", n)
 }
 
 // checkMixed checks a cluster of two versions, with a leader of each.
@@ -279,7 +279,7 @@ func (u *upgradeTest) checkBackupFile(from, to *version) {
 func (u *upgradeTest) compareReplays(older, newer *version) {
 	follower := u.fleet.findFollower(older)
 	u.fleet.signal(follower, syscall.SIGKILL)
-	_ = follower.process.Wait() // reports the signal
+	_ = follower.Wait() // reports the signal
 
 	replay := func(v *version) string {
 		dir := u.t.TempDir()

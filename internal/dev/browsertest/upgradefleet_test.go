@@ -3,12 +3,9 @@
 package browsertest
 
 import (
-	"crypto/rand"
 	"encoding/json"
-	"fmt"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -18,7 +15,6 @@ import (
 	"github.com/alecthomas/assert/v2"
 
 	"example.com/chat/internal/dev/must"
-	"example.com/chat/internal/dev/testport"
 	"example.com/chat/rpc/admin"
 	"example.com/chat/rpc/client"
 )
@@ -28,53 +24,33 @@ const (
 	fleetPassword = "correct horse"
 )
 
-// fleet is a cluster of standalone whose nodes can have different versions.
+// fleet runs the nodes of a [cluster] with different versions.
 type fleet struct {
-	t                  *testing.T
-	secretFile, bucket string
-	flags              []string // of all nodes
-	isRestored         bool
-	lastID             int
-	tokens             map[string]string // by user
+	t          *testing.T
+	cluster    cluster
+	isRestored bool
+	tokens     map[string]string // by user
 
 	mu    sync.Mutex   // guards nodes, and the version of each
 	nodes []*fleetNode // that run
 }
 
 type fleetNode struct {
-	id, port, addr, dir string
-	flags               []string
-	version             *version
-	process             *exec.Cmd
+	*clusterNode
+	version *version
 }
 
 func (n *fleetNode) String() string { return n.id + ":" + n.version.name }
 
-// identity returns the flags that the node shares with the command restore.
-func (n *fleetNode) identity() []string {
-	return []string{"--id", n.id, "--host", "127.0.0.1", "--port", n.port, "--data-dir", n.dir}
-}
-
-func newFleet(t *testing.T, bucket string, flags ...string) *fleet {
-	f := &fleet{t: t, secretFile: filepath.Join(t.TempDir(), "secret"), bucket: bucket, tokens: map[string]string{}}
-	f.flags = append(flags, "--secret-file", f.secretFile, "--bucket", bucket, "--stop-with-stdin")
-	must.Do(os.WriteFile(f.secretFile, []byte(rand.Text()+rand.Text()), 0o600))
-	return f
+func newFleet(t *testing.T, size int, bucket string, flags ...string) *fleet {
+	return &fleet{t: t, cluster: newCluster(t, size, bucket, flags...), tokens: map[string]string{}}
 }
 
 // startFleet starts a cluster with a bucket and a continuous backup.
 func startFleet(t *testing.T, v *version, flags ...string) *fleet {
-	f := newFleet(t, t.TempDir(), append(flags, "--backup-window", "1h")...)
-	var nodes []*fleetNode
-	var addrs []string
-	for i := range fleetSize {
-		nodes = append(nodes, f.newNode())
-		addrs = append(addrs, nodes[i].addr)
-	}
-
-	for _, n := range nodes {
-		n.flags = []string{"--expect", fmt.Sprint(fleetSize), "--join", strings.Join(addrs, ",")}
-		f.start(n, v)
+	f := newFleet(t, fleetSize, t.TempDir(), append(flags, "--backup-window", "1h")...)
+	for _, n := range f.cluster.nodes {
+		f.start(&fleetNode{clusterNode: n}, v)
 	}
 	f.waitUntilHealthy()
 	return f
@@ -82,10 +58,10 @@ func startFleet(t *testing.T, v *version, flags ...string) *fleet {
 
 // restore starts another cluster from a backup. It only reads the bucket.
 func (f *fleet) restore(v *version, flags ...string) *fleet {
-	restored := newFleet(f.t, f.bucket)
+	restored := newFleet(f.t, 1, f.cluster.bucket)
 	restored.isRestored = true
-	n := restored.newNode()
-	v.run(slices.Concat([]string{"restore", "--bucket", f.bucket}, n.identity(), flags)...)
+	n := &fleetNode{clusterNode: restored.cluster.nodes[0]}
+	v.run(slices.Concat([]string{"restore", "--bucket", f.cluster.bucket}, n.identity(), flags)...)
 
 	restored.start(n, v)
 	waitUntilReady(f.t, n.addr)
@@ -93,24 +69,12 @@ func (f *fleet) restore(v *version, flags ...string) *fleet {
 }
 
 func (f *fleet) newNode(flags ...string) *fleetNode {
-	f.lastID++
-	port := testport.One(f.t)
-	return &fleetNode{
-		id:    fmt.Sprint("node", f.lastID),
-		port:  port,
-		addr:  "127.0.0.1:" + port,
-		dir:   filepath.Join(f.t.TempDir(), "data"),
-		flags: flags,
-	}
+	return &fleetNode{clusterNode: f.cluster.addNode(f.t, flags...)}
 }
 
 func (f *fleet) start(n *fleetNode, v *version) {
-	process := exec.CommandContext(f.t.Context(), v.standalone, slices.Concat(n.identity(), n.flags, f.flags)...)
-	process.Stderr = &nodeLog{t: f.t, prefix: n.id + ":" + v.name, isRestored: f.isRestored}
-	must.Get(process.StdinPipe()) // for --stop-with-stdin
-	must.Do(process.Start())
-	f.t.Cleanup(func() { _ = process.Wait() }) // the context or the test has ended it
-	n.process = process
+	log := &nodeLog{t: f.t, prefix: n.id + ":" + v.name, isRestored: f.isRestored}
+	f.cluster.start(f.t, n.clusterNode, v.standalone, log)
 
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -148,7 +112,7 @@ func (f *fleet) signal(n *fleetNode, s os.Signal) {
 	f.nodes = slices.DeleteFunc(f.nodes, func(other *fleetNode) bool { return other == n })
 	f.mu.Unlock()
 
-	assert.NoError(f.t, n.process.Process.Signal(s))
+	assert.NoError(f.t, n.Signal(s))
 }
 
 func (f *fleet) kill() {
@@ -185,7 +149,7 @@ func (f *fleet) runTool(v *version, args ...string) {
 }
 
 func (f *fleet) toolArgs(args ...string) []string {
-	return append(args, "--servers", strings.Join(f.addrs(), ","), "--secret-file", f.secretFile)
+	return f.cluster.connect(f.addrs(), args...)
 }
 
 // fleetStatus is the output of the tool status.
@@ -253,7 +217,7 @@ func (f *fleet) transferLeadership(v *version) {
 // compared a later state than the current one. They do that once a minute.
 func (f *fleet) expectConsistencyCheck() (wait func()) {
 	ctx := f.t.Context()
-	secret := must.Get(os.ReadFile(f.secretFile))
+	secret := must.Get(os.ReadFile(f.cluster.secretFile))
 	operator := must.Get(admin.Dial(ctx, admin.Options{Addresses: f.addrs(), ClusterSecret: secret}))
 	applied := must.Get(operator.Status(ctx)).Applied
 

@@ -22,6 +22,7 @@ import (
 	"github.com/alecthomas/assert/v2"
 
 	"example.com/chat/internal/dev/must"
+	"example.com/chat/internal/dev/testproc"
 	"example.com/chat/rpc/client"
 )
 
@@ -40,11 +41,10 @@ func startSender(f *fleet, v *version, name string) *goSender {
 	user := f.register(s.name)
 	s.room = must.Get(user.CreateRoom(t.Context(), s.name)).ID
 
-	process := exec.CommandContext(t.Context(), v.client, strings.Join(f.addrs(), ","), user.Token(), s.room, s.name)
-	process.Stderr = t.Output()
-	s.input = must.Get(process.StdinPipe())
-	output := must.Get(process.StdoutPipe())
-	must.Do(process.Start())
+	cmd := exec.CommandContext(t.Context(), v.client, strings.Join(f.addrs(), ","), user.Token(), s.room, s.name)
+	s.input = must.Get(cmd.StdinPipe())
+	output := must.Get(cmd.StdoutPipe())
+	process := testproc.Start(t, cmd)
 
 	var reader sync.WaitGroup
 	t.Cleanup(reader.Wait)

@@ -26,6 +26,7 @@ import (
 
 	"example.com/chat"
 	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/internal/dev/testproc"
 	"example.com/chat/rpc/client"
 )
 
@@ -181,14 +182,14 @@ func startLimitedNode(t *testing.T) (addr string) {
 	assert.NoError(t, err)
 	stdout, err := node.StdoutPipe()
 	assert.NoError(t, err)
-	assert.NoError(t, node.Start())
+	process := testproc.Start(t, node)
 
 	lines := bufio.NewReader(stdout)
 	addr, _ = lines.ReadString('\n') // empty after an error, which the output contains
 	t.Cleanup(func() {
 		_ = stdin.Close()
 		out, _ := io.ReadAll(lines)
-		if err := node.Wait(); err != nil {
+		if err := process.Wait(); err != nil {
 			t.Errorf("%v\n%s%s", err, addr, out)
 		}
 	})

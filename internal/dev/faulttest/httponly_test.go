@@ -29,6 +29,7 @@ import (
 	"example.com/chat"
 	"example.com/chat/internal/dev/testenv"
 	"example.com/chat/internal/dev/testport"
+	"example.com/chat/internal/dev/testproc"
 	"example.com/chat/rpc/admin"
 	"example.com/chat/rpc/client"
 )
@@ -161,7 +162,7 @@ type shops struct {
 	t         *testing.T
 	dir       string
 	addrs     [3]string
-	processes [3]*exec.Cmd
+	processes [3]*testproc.Process
 	completed [3]atomic.Int64 // orders
 	lastKey   atomic.Int64
 }
@@ -184,19 +185,14 @@ func (s *shops) start(i int) {
 		shopVariable, i, fmt.Sprint(s.dir, "/", i), s.addrs[i], strings.Join(s.addrs[:], "/chat/ http://")))
 	cmd.Stdout = new(bytes.Buffer)
 	cmd.Stderr = os.Stderr
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	assert.NoError(s.t, cmd.Start())
-	s.t.Cleanup(func() { _ = cmd.Wait() })
-	s.processes[i] = cmd
+	s.processes[i] = testproc.Start(s.t, cmd)
 }
 
 // restart returns as soon as the new process is ready, as a deployment does.
 func (s *shops) restart(i int, stop syscall.Signal) {
-	cmd := s.processes[i]
-	signalErr := cmd.Process.Signal(stop)
-	waitErr := cmd.Wait()
-	if err := errors.Join(signalErr, waitErr); err != nil && stop != syscall.SIGKILL {
-		s.t.Errorf("shop %d, %v: %v\n%s", i, stop, err, cmd.Stdout)
+	p := s.processes[i]
+	if err := p.Stop(stop); err != nil && stop != syscall.SIGKILL {
+		s.t.Errorf("shop %d, %v: %v\n%s", i, stop, err, p.Stdout)
 	}
 	s.start(i)
 	s.await(i, "/chat/ready", func(string) bool { return true })

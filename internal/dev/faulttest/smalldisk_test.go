@@ -23,6 +23,7 @@ import (
 	"example.com/chat"
 	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/dev/testenv"
+	"example.com/chat/internal/dev/testproc"
 	"example.com/chat/membership/cluster"
 	"example.com/chat/rpc/client"
 )
@@ -89,7 +90,7 @@ func runNode(id, dir string, addrs []string) error {
 
 // process is a node in its own process.
 type process struct {
-	cmd    *exec.Cmd
+	cmd    *testproc.Process
 	stdin  io.Closer
 	ready  chan struct{} // closed when the node is ready
 	full   chan string   // receives the finding of a node that waits for space
@@ -100,22 +101,21 @@ type process struct {
 func startProcess(t *testing.T, id, dir string, l *os.File, addrs []string) *process {
 	t.Helper()
 	p := &process{
-		cmd:    exec.Command(os.Args[0], "-test.run=^TestSmallDisks$"),
 		ready:  make(chan struct{}),
 		full:   make(chan string, 1),
 		failed: make(chan string, 1),
 	}
-	p.cmd.Env = append(os.Environ(), fmt.Sprintf("%s=%s %q %s", nodeEnv, id, dir, strings.Join(addrs, " ")))
-	p.cmd.ExtraFiles = []*os.File{l}
-	p.cmd.Stderr = &p.output
-	out, err := p.cmd.StdoutPipe()
+	cmd := exec.Command(os.Args[0], "-test.run=^TestSmallDisks$")
+	cmd.Env = append(os.Environ(), fmt.Sprintf("%s=%s %q %s", nodeEnv, id, dir, strings.Join(addrs, " ")))
+	cmd.ExtraFiles = []*os.File{l}
+	cmd.Stderr = &p.output
+	out, err := cmd.StdoutPipe()
 	assert.NoError(t, err)
-	if p.stdin, err = p.cmd.StdinPipe(); err != nil {
+	if p.stdin, err = cmd.StdinPipe(); err != nil {
 		t.Fatal(err)
 	}
 
-	assert.NoError(t, p.cmd.Start())
-	t.Cleanup(func() { _ = p.cmd.Process.Kill() }) // it may have ended
+	p.cmd = testproc.Start(t, cmd)
 
 	go func() { // returns when the process ends
 		for lines := bufio.NewScanner(out); lines.Scan(); {
@@ -134,7 +134,7 @@ func startProcess(t *testing.T, id, dir string, l *os.File, addrs []string) *pro
 // stop stops the process gracefully, which must succeed within testTimeout.
 func (p *process) stop(t *testing.T) {
 	t.Helper()
-	timer := time.AfterFunc(testTimeout, func() { _ = p.cmd.Process.Signal(os.Kill) })
+	timer := time.AfterFunc(testTimeout, p.cmd.Kill)
 	defer timer.Stop()
 	if err := errors.Join(p.stdin.Close(), p.cmd.Wait()); err != nil {
 		t.Errorf("the process ended with %v\n%s", err, p.output.String())

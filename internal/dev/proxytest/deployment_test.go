@@ -14,13 +14,13 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
 	"github.com/alecthomas/assert/v2"
 
 	"example.com/chat/internal/dev/testport"
+	"example.com/chat/internal/dev/testproc"
 )
 
 const (
@@ -32,30 +32,21 @@ const (
 
 // deployment is three node processes behind a proxy, as the guide describes.
 type deployment struct {
-	t            *testing.T
-	program, dir string
-	addr         string      // of the proxy
-	tls          *tls.Config // for clients of the proxy
-	nodeAddrs    [3]string
-	nodes        [3]*exec.Cmd
-	proxy        *exec.Cmd
-	localize     *strings.Replacer // replaces the addresses and paths of the guide
-}
-
-func buildProgram(t *testing.T) string {
-	t.Helper()
-	program := filepath.Join(t.TempDir(), "standalone")
-	if out, err := exec.Command("go", "build", "-o", program, "example.com/chat/examples/standalone").CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
-	}
-	return program
+	t         *testing.T
+	dir       string
+	addr      string      // of the proxy
+	tls       *tls.Config // for clients of the proxy
+	nodeAddrs [3]string
+	nodes     [3]*testproc.Process
+	proxy     *testproc.Process
+	localize  *strings.Replacer // replaces the addresses and paths of the guide
 }
 
 // deploy starts the nodes and the proxy, and waits until the proxy serves them.
-func deploy(t *testing.T, program string, p proxy) *deployment {
+func deploy(t *testing.T, p proxy) *deployment {
 	t.Helper()
 	port := testport.One(t)
-	d := &deployment{t: t, program: program, dir: t.TempDir(), addr: "localhost:" + port}
+	d := &deployment{t: t, dir: t.TempDir(), addr: "localhost:" + port}
 	pairs := []string{
 		"/etc/chat/", "./", "/etc/ssl/certs/ca-certificates.crt", "proxy.pem", "10.0.0.1", "127.0.0.1",
 		"https://chat.example", "https://" + d.addr, "chat.example:443", d.addr, "chat.example", "localhost",
@@ -128,35 +119,20 @@ func (d *deployment) createCertificate() {
 	d.tls.RootCAs.AppendCertsFromPEM(pem)
 }
 
-// command returns a command with a process group of its own, because proxies
-// start further processes.
+// command returns a command in the directory of the deployment.
 func (d *deployment) command(program string, args ...string) *exec.Cmd {
 	cmd := exec.Command(program, args...)
 	cmd.Dir = d.dir
-	cmd.Stderr = d.t.Output()
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGTERM}
 	return cmd
 }
 
-// start starts a command, and kills it at the end of the test.
-func (d *deployment) start(cmd *exec.Cmd) {
-	assert.NoError(d.t, cmd.Start())
-	d.t.Cleanup(func() { kill(cmd) })
-}
-
-func kill(cmd *exec.Cmd) {
-	if cmd.ProcessState == nil {
-		_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) // the process may have ended
-		_ = cmd.Wait()                                      // it was killed
-	}
+func (d *deployment) startStandalone(args ...string) *testproc.Process {
+	return testproc.Start(d.t, d.command(testproc.Standalone(d.t), args...))
 }
 
 func (d *deployment) startNode(i int) {
-	d.nodes[i] = d.command(d.program, "node", "--config-file", "node.json", "--id", fmt.Sprintf("n%d", i+1))
-	d.start(d.nodes[i])
+	d.nodes[i] = d.startStandalone("node", "--config-file", "node.json", "--id", fmt.Sprintf("n%d", i+1))
 }
-
-func (d *deployment) killNode(i int) { kill(d.nodes[i]) }
 
 func (d *deployment) waitForNode(i int) { d.get("http://" + d.nodeAddrs[i] + "/readyz") }
 

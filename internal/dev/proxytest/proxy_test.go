@@ -30,6 +30,7 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
+	"example.com/chat/internal/dev/testproc"
 	"example.com/chat/internal/dev/testsocket"
 	"example.com/chat/rpc/chatpb"
 )
@@ -74,19 +75,18 @@ func TestProxy(t *testing.T) {
 		t.Skip("needs nginx, haproxy and Node.js; set CHAT_DEPLOY=required")
 	}
 
-	program := buildProgram(t)
 	for _, p := range proxies {
 		t.Run(p.program, func(t *testing.T) {
 			if _, err := exec.LookPath(p.program); err != nil && p.optional && os.Getenv("CHAT_TRAEFIK") != "required" {
 				t.Skip(err)
 			}
 
-			d := deploy(t, program, p)
+			d := deploy(t, p)
 			traffic := startTraffic(t, d)
 			traffic.waitForProgress("the start")
 
 			for i := range d.nodes {
-				d.killNode(i)
+				d.nodes[i].Kill()
 				traffic.waitForProgress(fmt.Sprintf("kill -9 of n%d", i+1))
 				d.startNode(i)
 				d.waitForNode(i)
@@ -108,7 +108,7 @@ func TestProxy(t *testing.T) {
 
 			fileURL := d.checkFiles()
 			for i := range d.nodes {
-				d.killNode(i)
+				d.nodes[i].Kill()
 			}
 			d.checkLog("/chat/", fileURL)
 		})
@@ -210,7 +210,7 @@ func dialerFrom(ip string) *net.Dialer {
 // checkTerminalClient runs the command of the guide.
 func (d *deployment) checkTerminalClient() {
 	args := strings.Fields(d.findInGuide(`(?m)^standalone (client .*)`))
-	cmd := exec.Command(d.program, append(args, "--session", "session.json", "login", "alice")...)
+	cmd := exec.Command(testproc.Standalone(d.t), append(args, "--session", "session.json", "login", "alice")...)
 	cmd.Dir = d.dir
 	cmd.Stdin = strings.NewReader(password)
 	if out, err := cmd.CombinedOutput(); err != nil {

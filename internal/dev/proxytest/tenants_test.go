@@ -30,13 +30,13 @@ func TestTenants(t *testing.T) {
 
 	const secret = "one secret for the tokens of all tenants"
 	port := testport.One(t)
-	d := &deployment{t: t, program: buildProgram(t), dir: t.TempDir(), addr: "localhost:" + port}
+	d := &deployment{t: t, dir: t.TempDir(), addr: "localhost:" + port}
 	pairs := []string{"/etc/chat/", "./", "chat.example", "localhost", ":443", "127.0.0.1:" + port}
 	d.writeFile("jwt.secret", secret)
 	for _, name := range []string{"a", "b"} { // one node stands for all three
 		nodePort := testport.One(t)
-		d.start(d.command(d.program, "--id", name, "--host", "127.0.0.1", "--port", nodePort, "--data-dir", name+"/data",
-			"--origins", "https://"+d.addr, "--proxies", "127.0.0.1", "--jwt-secret-file", "jwt.secret", "--jwt-audience", name))
+		d.startStandalone("--id", name, "--host", "127.0.0.1", "--port", nodePort, "--data-dir", name+"/data",
+			"--origins", "https://"+d.addr, "--proxies", "127.0.0.1", "--jwt-secret-file", "jwt.secret", "--jwt-audience", name)
 		for i := range 3 {
 			pairs = append(pairs, fmt.Sprintf("%s%d.example:8443", name, i+1), net.JoinHostPort("127.0.0.1", nodePort))
 		}

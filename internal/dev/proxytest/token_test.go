@@ -17,6 +17,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"example.com/chat/internal/dev/must"
+	"example.com/chat/internal/dev/testproc"
 	"example.com/chat/rpc/chatpb"
 )
 
@@ -33,10 +34,10 @@ func (d *deployment) startProxy(program string, args ...string) {
 		}
 	})
 
-	d.proxy = d.command(program, args...)
-	d.proxy.Stdout = log
-	d.proxy.Stderr = log
-	d.start(d.proxy)
+	proxy := d.command(program, args...)
+	proxy.Stdout = log
+	proxy.Stderr = log
+	d.proxy = testproc.StartGroup(d.t, proxy)
 }
 
 func (d *deployment) readLog() string {

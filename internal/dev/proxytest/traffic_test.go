@@ -17,6 +17,7 @@ import (
 
 	"github.com/alecthomas/assert/v2"
 
+	"example.com/chat/internal/dev/testproc"
 	"example.com/chat/rpc/chatpb"
 	"example.com/chat/rpc/client"
 )
@@ -97,7 +98,7 @@ func startTraffic(t *testing.T, d *deployment) *traffic {
 	assert.NoError(t, err)
 	output, err := js.StdoutPipe()
 	assert.NoError(t, err)
-	d.start(js)
+	testproc.Start(t, js)
 
 	goroutines.Go(func() { tr.readJavaScript(output) })
 	tr.waitUntil("the JavaScript client has subscribed", func() bool { return len(tr.texts[jsSent]) > 0 })

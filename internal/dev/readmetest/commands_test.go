@@ -3,14 +3,12 @@ package readmetest
 import (
 	"bytes"
 	"context"
-	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -18,6 +16,7 @@ import (
 
 	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/dev/testport"
+	"example.com/chat/internal/dev/testproc"
 )
 
 // password is that of alice.
@@ -39,8 +38,7 @@ type shell struct {
 	dir   string
 	ports map[string]string
 	env   []string // of export
-	work  sync.WaitGroup
-	nodes []*exec.Cmd
+	nodes []*testproc.Process
 }
 
 // TestCommands runs the commands in the blocks of the language sh, first those
@@ -48,13 +46,7 @@ type shell struct {
 func TestCommands(t *testing.T) {
 	heavy.Only(t) // TestTools of examples/standalone runs most of these commands, too
 	s := &shell{t: t, dir: t.TempDir(), ports: map[string]string{}}
-	defer s.work.Wait()
-	defer func() { s.kill(len(s.nodes)) }()
-
-	if out, err := exec.Command("go", "build", "-o", filepath.Join(s.dir, "standalone"), module+"/examples/standalone").CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
-	}
-
+	linkStandalone(t, s.dir)
 	s.runCurl()
 
 	servers := ""
@@ -109,6 +101,12 @@ func TestCommands(t *testing.T) {
 	for _, line := range commands {
 		s.operate(line)
 	}
+}
+
+// linkStandalone puts the program standalone into a directory.
+func linkStandalone(t *testing.T, dir string) {
+	t.Helper()
+	assert.NoError(t, os.Symlink(testproc.Standalone(t), filepath.Join(dir, "standalone")))
 }
 
 // runCurl runs the commands of reference/http.md that send a file to bob. It
@@ -224,19 +222,10 @@ func (s *shell) port(named string) string {
 func (s *shell) startNode(line string) (waitReady func()) {
 	s.t.Helper()
 	c := s.command(line)
-	out, err := c.StdoutPipe()
-	c.Stderr = s.t.Output()
-	if err == nil {
-		err = c.Start()
-	}
-	assert.NoError(s.t, err)
-	s.nodes = append(s.nodes, c)
-
 	ready := make(chan struct{})
-	s.work.Go(func() {
-		// until the node ends
-		_, _ = io.Copy(&waiter{word: "is ready; the leader is", found: ready}, out)
-	})
+	c.Stdout = &waiter{word: "is ready; the leader is", found: ready}
+	s.nodes = append(s.nodes, testproc.Start(s.t, c))
+
 	return func() {
 		select {
 		case <-ready:
@@ -266,8 +255,7 @@ func (w *waiter) Write(b []byte) (int, error) {
 // kill ends the first n nodes that run, as kill -9 does.
 func (s *shell) kill(n int) {
 	for _, c := range s.nodes[:n] {
-		_ = c.Process.Kill()
-		_ = c.Wait() // it was killed
+		c.Kill()
 	}
 	s.nodes = s.nodes[n:]
 }

@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/alecthomas/assert/v2"
+
+	"example.com/chat/internal/dev/testproc"
 )
 
 // checkDockerCommands runs the node and the tool of the guide for Docker
@@ -30,9 +32,9 @@ func checkDockerCommands(t *testing.T, standalone string) {
 		return exec.CommandContext(t.Context(), standalone, args...)
 	}
 
-	node := startProcess(t, "docker run", command(`docker run .* -v chat:`+volume+` +chat (.*)`))
+	node := testproc.StartWithLog(t, command(`docker run .* -v chat:`+volume+` +chat (.*)`))
 	q.awaitOutput(node, "n1 is ready")
-	assert.Contains(t, node.output(), "stores files in "+q.dir)
+	assert.Contains(t, node.Log(), "stores files in "+q.dir)
 
 	out, err := command(`docker exec chat /standalone (.*)`).CombinedOutput()
 	assert.NoError(t, err, "%s", out)

@@ -24,6 +24,7 @@ import (
 
 	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/dev/testport"
+	"example.com/chat/internal/dev/testproc"
 	"example.com/chat/rpc/client"
 )
 
@@ -44,14 +45,12 @@ func TestEmergencies(t *testing.T) {
 	rows := regexp.MustCompile("(?m)^\\| \\[(.+?)\\]\\S+ \\| `(.+?)` \\|").FindAllStringSubmatch(readDocument(t, emergencies), -1)
 	assert.Equal(t, len(situations), len(rows))
 
-	program := filepath.Join(t.TempDir(), "standalone")
-	out, err := exec.Command("go", "build", "-o", program, module+"/examples/standalone").CombinedOutput()
-	assert.NoError(t, err, "%s", out)
+	testproc.Standalone(t) // before the deadlines of the situations begin
 
 	var all sync.WaitGroup // the situations mostly wait, so -parallel must not limit them
 	for _, row := range rows {
 		all.Go(func() {
-			t.Run(row[1], func(t *testing.T) { situations[row[1]](startProduction(t, program), row[2]) })
+			t.Run(row[1], func(t *testing.T) { situations[row[1]](startProduction(t), row[2]) })
 		})
 	}
 	all.Wait()
@@ -140,8 +139,7 @@ func drill(p *production, command string) {
 	before := p.readBucket()
 	_, err = p.dial(addr, p.token).Upload(p.ctx, strings.NewReader("file"), client.UploadOptions{Name: "a.txt"})
 	assert.Error(p, err)
-	assert.NoError(p, copied.Process.Signal(os.Interrupt))
-	assert.NoError(p, copied.Wait())
+	assert.NoError(p, copied.Stop(os.Interrupt))
 	assert.Equal(p, before, p.readBucket())
 	left, err := os.ReadDir(tmp)
 	assert.NoError(p, err)
@@ -154,12 +152,12 @@ type production struct {
 	*testing.T
 	ctx                 context.Context
 	addrs, dirs, env    []string
-	nodes               [3]*exec.Cmd
+	nodes               [3]*testproc.Process
 	bucket, room, token string
 	export              string // the line of the page that selects the settings
 }
 
-func startProduction(t *testing.T, program string) *production {
+func startProduction(t *testing.T) *production {
 	addrs := []string{testport.Addr(t), testport.Addr(t), testport.Addr(t)}
 	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
 	t.Cleanup(cancel)
@@ -174,7 +172,7 @@ func startProduction(t *testing.T, program string) *production {
 	}
 	for i := range addrs {
 		p.dirs = append(p.dirs, t.TempDir())
-		assert.NoError(t, os.Symlink(program, filepath.Join(p.dirs[i], "standalone")))
+		linkStandalone(t, p.dirs[i])
 		assert.NoError(t, os.WriteFile(filepath.Join(p.dirs[i], "cluster.secret"), []byte(secret), 0o600))
 		configure(i, "")
 	}
@@ -216,16 +214,11 @@ func (p *production) run(i int, line string) string {
 	return string(out)
 }
 
-func (p *production) start(i int, line string) *exec.Cmd {
+func (p *production) start(i int, line string) *testproc.Process {
 	c := p.command(i, line)
 	c.Stdout = p.Output()
 	c.Stderr = c.Stdout
-	assert.NoError(p, c.Start())
-	p.Cleanup(func() {
-		_ = c.Process.Kill() // it may have ended
-		_ = c.Wait()
-	})
-	return c
+	return testproc.Start(p.T, c)
 }
 
 func (p *production) startAll(line string) {

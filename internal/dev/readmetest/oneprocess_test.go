@@ -26,6 +26,7 @@ import (
 	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/dev/must"
 	"example.com/chat/internal/dev/testport"
+	"example.com/chat/internal/dev/testproc"
 )
 
 const oneProcess = "examples/docs/howto/oneprocess.md"
@@ -72,7 +73,8 @@ func buildOneProcess(t *testing.T) (bin string) {
 	overlap = strings.Replace(overlap, "// The piece of the page.", findText(t, oneProcess, "ErrDataDirInUse"), 1)
 
 	bin = t.TempDir()
-	build(t, []program{shop, {"main.go": overlap}}, "-ldflags=-s -w", "-o", bin, "./examples/standalone")
+	build(t, []program{shop, {"main.go": overlap}}, "-ldflags=-s -w", "-o", bin)
+	linkStandalone(t, bin)
 	return bin
 }
 
@@ -93,7 +95,7 @@ func (s *shop) drill() {
 	s.env = append(s.env, "TMPDIR="+s.TempDir())
 	copied := s.start(0, s.emergencyCommand("./standalone drill"))
 	s.awaitOutput(copied, "drill is ready")
-	link := must.Get(url.Parse(findAll(`chat in the browser: (\S+)`, copied.output())[0]))
+	link := must.Get(url.Parse(findAll(`chat in the browser: (\S+)`, copied.Log())[0]))
 	assert.Equal(s, "127.0.0.1", link.Hostname())
 
 	// logIn does what the page does with the query of its address.
@@ -123,7 +125,7 @@ func (s *shop) drill() {
 	code, _ := s.listMessages(s.addrs[0], logIn(link.Query()))
 	assert.Equal(s, http.StatusUnauthorized, code, "the key in production")
 
-	tools := findAll(`Tools reach it with (.*)`, copied.output())[0]
+	tools := findAll(`Tools reach it with (.*)`, copied.Log())[0]
 	assert.Contains(s, s.run("./standalone admin list-accounts "+tools), "Sam the seller")
 	s.stop(copied)
 	s.expectTexts(0, "kept")
@@ -175,7 +177,7 @@ func (s *shop) loseDisk() {
 	assert.NoError(s, os.RemoveAll(filepath.Join(s.dir, "data")))
 	empty := s.start(0, "./chapter1")
 	s.awaitOutput(empty, "WARN this node has no data")
-	assert.Contains(s, empty.output(), emergencies)
+	assert.Contains(s, empty.Log(), emergencies)
 	s.awaitStatus(0, "/chat/ready", http.StatusServiceUnavailable) // by now, it handles signals
 	s.stop(empty)
 
@@ -257,7 +259,7 @@ type shop struct {
 	ctx            context.Context
 	bin, dir, room string
 	addrs, env     []string
-	process        *process
+	process        *testproc.Process
 }
 
 var aliceCookie = http.Header{"Cookie": {"user=alice"}}
@@ -309,17 +311,16 @@ func (s *shop) run(line string) string {
 	return string(out)
 }
 
-func (s *shop) start(addr int, line string) *process {
+func (s *shop) start(addr int, line string) *testproc.Process {
 	c := s.command(line)
 	c.Env = append(c.Env, "ADDRESS="+s.addrs[addr])
-	return startProcess(s.T, line, c)
+	return testproc.StartWithLog(s.T, c)
 }
 
 // stop ends a process as a platform does, and expects no error.
-func (s *shop) stop(p *process) {
+func (s *shop) stop(p *testproc.Process) {
 	s.Helper()
-	assert.NoError(s, p.Process.Signal(syscall.SIGTERM))
-	assert.NoError(s, p.Wait())
+	assert.NoError(s, p.Stop(syscall.SIGTERM))
 }
 
 func (s *shop) await(condition string, isMet func() bool) {
@@ -329,9 +330,9 @@ func (s *shop) await(condition string, isMet func() bool) {
 	}
 }
 
-func (s *shop) awaitOutput(p *process, text string) {
+func (s *shop) awaitOutput(p *testproc.Process, text string) {
 	s.Helper()
-	s.await("the output has "+text, func() bool { return strings.Contains(p.output(), text) })
+	s.await("the output has "+text, func() bool { return strings.Contains(p.Log(), text) })
 }
 
 func (s *shop) awaitStatus(addr int, path string, want int) {

@@ -22,6 +22,7 @@ import (
 	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/dev/must"
 	"example.com/chat/internal/dev/need"
+	"example.com/chat/internal/dev/testproc"
 )
 
 // TestPython_Excerpt expects that the guide shows the code that runs.
@@ -39,7 +40,7 @@ func TestPython_Failover(t *testing.T) {
 	t.Parallel() // it mostly waits, as TestEmergencies does
 
 	q := quickstart{&shell{t: t, dir: t.TempDir(), ports: map[string]string{}}}
-	goRun(t, root, nil, "build", "-ldflags=-s -w", "-o", q.dir, "./examples/standalone")
+	linkStandalone(t, q.dir)
 	nodeLines := strings.Split(strings.TrimSpace(findHowtoBlock(t, "standalone", "--expect 3")), "\n")
 	nodes := q.startAll(nodeLines)
 	for _, node := range nodes {
@@ -88,7 +89,7 @@ func findHowtoBlock(t *testing.T, page, word string) string {
 
 // startPython runs a line in the root of the repository. With -S, Python finds
 // only its standard library, and with -B, it writes no files.
-func startPython(t *testing.T, line string) *process {
+func startPython(t *testing.T, line string) *testproc.Process {
 	// go test repeats a cached test only for files that the test itself reads.
 	readDocument(t, "examples/python/chat.py")
 	readDocument(t, "examples/python/hello.py")
@@ -97,15 +98,15 @@ func startPython(t *testing.T, line string) *process {
 	c := exec.CommandContext(t.Context(), words[0], append([]string{"-S", "-B"}, words[1:]...)...)
 	c.Dir = root
 	c.Env = append(os.Environ(), "PYTHONPATH=", "PYTHONUNBUFFERED=", "no_proxy=*")
-	return startProcess(t, line, c)
+	return testproc.StartWithLog(t, c)
 }
 
 // awaitNumbers waits until the example has printed n messages. No number may be
 // missing or repeated.
-func (q quickstart) awaitNumbers(example *process, n int) {
+func (q quickstart) awaitNumbers(example *testproc.Process, n int) {
 	q.t.Helper()
 	q.await("the example prints hello "+strconv.Itoa(n), func() bool {
-		numbers := findAll(`hello (\d+)\n`, example.output())
+		numbers := findAll(`hello (\d+)\n`, example.Log())
 		for i, number := range numbers {
 			assert.Equal(q.t, strconv.Itoa(i+1), number, "a message is lost or duplicated")
 		}
@@ -133,7 +134,7 @@ type faultProxies struct {
 // leaderFault is one signal for the leader.
 type leaderFault struct {
 	signal syscall.Signal
-	nodes  []*process
+	nodes  []*testproc.Process
 
 	once        sync.Once
 	hasHappened atomic.Bool // leader and err are set

@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"github.com/alecthomas/assert/v2"
+
+	"example.com/chat/internal/dev/testproc"
 )
 
 // readQuickstart returns the source of one of the README's programs.
@@ -106,9 +108,11 @@ func buildQuickstart(t *testing.T, dir string, env []string) quickstart {
 	return q
 }
 
-func (q quickstart) start(line string) *process { return startProcess(q.t, line, q.command(line)) }
+func (q quickstart) start(line string) *testproc.Process {
+	return testproc.StartWithLog(q.t, q.command(line))
+}
 
-func (q quickstart) startAll(lines []string) (processes []*process) {
+func (q quickstart) startAll(lines []string) (processes []*testproc.Process) {
 	for _, line := range lines {
 		processes = append(processes, q.start(line))
 	}
@@ -117,11 +121,10 @@ func (q quickstart) startAll(lines []string) (processes []*process) {
 
 // stop expects that a node shuts down without an error, and without waiting for
 // its deadline.
-func (q quickstart) stop(node *process) {
+func (q quickstart) stop(node *testproc.Process) {
 	q.t.Helper()
 	start := time.Now()
-	assert.NoError(q.t, node.Process.Signal(syscall.SIGTERM))
-	assert.NoError(q.t, node.Wait())
+	assert.NoError(q.t, node.Stop(syscall.SIGTERM))
 	assert.True(q.t, time.Since(start) < 10*time.Second, "the shutdown has reached its deadline")
 }
 
@@ -142,10 +145,10 @@ func (q quickstart) chatInTerminal(standalone string, typed ...string) string {
 
 // awaitLeader returns the index of the node whose last report says that it
 // leads, and how to kill it.
-func (q quickstart) awaitLeader(nodes []*process) (leader int) {
+func (q quickstart) awaitLeader(nodes []*testproc.Process) (leader int) {
 	q.t.Helper()
-	leads := func(node *process) bool {
-		reports := findAll(`:\d\d (th.* leader.*)`, node.output())
+	leads := func(node *testproc.Process) bool {
+		reports := findAll(`:\d\d (th.* leader.*)`, node.Log())
 		want := fmt.Sprint("this node is the leader; try: kill -9 ", node.Process.Pid)
 		return len(reports) > 0 && reports[len(reports)-1] == want
 	}
@@ -159,9 +162,9 @@ func (q quickstart) awaitLeader(nodes []*process) (leader int) {
 
 // awaitMoreMessages waits for two more messages of the client, because the
 // first may be under way already. No number may be missing or repeated.
-func (q quickstart) awaitMoreMessages(client *process) {
+func (q quickstart) awaitMoreMessages(client *testproc.Process) {
 	q.t.Helper()
-	numbers := func() []string { return findAll(`bob: "hello (\d+)"`, client.output()) }
+	numbers := func() []string { return findAll(`bob: "hello (\d+)"`, client.Log()) }
 	want := len(numbers()) + 2
 	q.await("the client prints two more messages", func() bool { return len(numbers()) >= want })
 
@@ -170,9 +173,9 @@ func (q quickstart) awaitMoreMessages(client *process) {
 	}
 }
 
-func (q quickstart) awaitOutput(p *process, text string) {
+func (q quickstart) awaitOutput(p *testproc.Process, text string) {
 	q.t.Helper()
-	q.await("the output has "+text, func() bool { return strings.Contains(p.output(), text) })
+	q.await("the output has "+text, func() bool { return strings.Contains(p.Log(), text) })
 }
 
 func (q quickstart) await(condition string, isMet func() bool) {

@@ -18,6 +18,7 @@ import (
 	"github.com/alecthomas/assert/v2"
 
 	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/internal/dev/testproc"
 )
 
 // program has the content of each file of a program.
@@ -191,13 +192,10 @@ func TestTutorial_Runs(t *testing.T) {
 	build(t, []program{shop}, "-ldflags=-s -w", "-o", filepath.Join(s.dir, "shop"))
 
 	writeFile(t, filepath.Join(s.dir, "data", "cluster.secret"), strings.Repeat("secret", 6))
-	defer func() { s.kill(len(s.nodes)) }()
 	for _, line := range regexp.MustCompile(`(?m)^NODE=.*`).FindAllString(readDocument(t, tutorial), -1) {
 		c := exec.Command("sh", "-c", "exec env "+s.replacePorts(line))
 		c.Dir = s.dir
-		c.Stderr = t.Output()
-		assert.NoError(t, c.Start())
-		s.nodes = append(s.nodes, c)
+		s.nodes = append(s.nodes, testproc.Start(t, c))
 		if len(s.nodes) == 1 {
 			s.fetch("alice", "GET", ":8001/", "", "")
 			assert.Equal(t, http.StatusServiceUnavailable, s.statusOf(":8001/health"))

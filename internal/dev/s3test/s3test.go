@@ -25,6 +25,7 @@ import (
 
 	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/dev/testport"
+	"example.com/chat/internal/dev/testproc"
 )
 
 const (
@@ -53,7 +54,7 @@ type Server struct {
 	t       testing.TB
 	dir     string
 	ports   []string // the first is that of the endpoint
-	process *os.Process
+	process *testproc.Process
 }
 
 // Run calls f for each server in a parallel subtest, as soon as that server
@@ -122,21 +123,14 @@ func start(t *testing.T, p program, keys keyPair) *Server {
 	cmd := p.command(s)
 	cmd.Stdout = log
 	cmd.Stderr = log
-	s.must(cmd.Start())
-	s.process = cmd.Process
+	s.process = testproc.Start(t, cmd)
+	s.must(log.Close()) // the process has its own descriptor
 
 	ctx, cancel := context.WithTimeout(context.Background(), startTimeout)
-	ended := make(chan struct{})
 	go func() {
-		_ = cmd.Wait() // its log has the reason
+		_ = s.process.Wait() // its log has the reason
 		cancel()
-		close(ended)
 	}()
-	s.t.Cleanup(func() {
-		_ = s.process.Kill() // it may have ended
-		<-ended
-		s.must(log.Close())
-	})
 
 	if err := s.createBucket(ctx, p); err != nil {
 		text, _ := os.ReadFile(log.Name())

@@ -5,7 +5,6 @@ package demo
 import (
 	"cmp"
 	"context"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -16,6 +15,7 @@ import (
 
 	"example.com/chat/examples/internal/config"
 	"example.com/chat/internal/dev/testport"
+	"example.com/chat/internal/dev/testproc"
 	"example.com/chat/membership/cluster"
 	"example.com/chat/rpc/admin"
 )
@@ -73,10 +73,7 @@ type changingCluster struct {
 // With the flag -artifacts, go test keeps the data and the logs of all nodes.
 func newChangingCluster(ctx context.Context, t *testing.T) *changingCluster {
 	t.Helper()
-	program := filepath.Join(t.TempDir(), "standalone")
-	if out, err := exec.Command("go", "build", "-o", program, "../..").CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
-	}
+	program := testproc.Standalone(t)
 	executable = func() (string, error) { return program, nil }
 
 	p, err := startCluster(ctx, testport.Successive(t, DefaultNodes)[0], DefaultNodes, t.ArtifactDir(), "")

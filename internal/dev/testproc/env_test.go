@@ -1,0 +1,3 @@
+package testproc
+
+import _ "example.com/chat/internal/dev/testenv" // hides the settings of the developer
