@@ -72,6 +72,7 @@ func TestBackendFlags(t *testing.T) {
 // nobody register.
 func TestBackend_LostSettings(t *testing.T) {
 	heavy.Only(t)
+	t.Parallel()
 	port := testport.One(t)
 	addr := "localhost:" + port
 	args := []string{"--id", "a", "--port", port, "--data-dir", filepath.Join(t.TempDir(), "a")}

@@ -320,6 +320,7 @@ func newRenewedBucket(t *testing.T) string {
 // clusters run.
 func TestTools_SplitBrain(t *testing.T) {
 	heavy.Only(t)
+	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), waitTimeout)
 	defer cancel()
 	ports := testport.Successive(t, 2)

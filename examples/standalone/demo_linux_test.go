@@ -174,6 +174,7 @@ func TestDemo_Interrupted(t *testing.T) {
 // input, and that its output is text without escape codes, or JSON.
 func TestRunDemo_ClosedInput(t *testing.T) {
 	heavy.OrRace(t)
+	t.Parallel()
 	for _, asJSON := range []bool{false, true} {
 		text := runWithoutInput(t, asJSON)
 		if !strings.Contains(text, "0 lost, 0 duplicated") || strings.Contains(text, "\x1b") {

@@ -103,6 +103,7 @@ func fillDisk(t *testing.T, name string, free int64) {
 // node that runs waits for space, and continues with all acknowledged messages.
 func TestRun_Full(t *testing.T) {
 	heavy.OrRace(t)
+	t.Parallel()
 	const advice = "free some space there, and retry this command"
 	dir := mountSmallDisk(t, "160m") // the node rejects messages below 64 MiB
 	port := testport.One(t)
@@ -188,6 +189,7 @@ func TestRun_Full(t *testing.T) {
 // does not prevent the shutdown of a node.
 func TestRunNode_IdleConnection(t *testing.T) {
 	heavy.Only(t) // it waits for the timeout of the handshake
+	t.Parallel()
 	port := testport.One(t)
 
 	ctx, interrupt := context.WithCancel(t.Context())

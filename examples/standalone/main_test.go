@@ -60,6 +60,7 @@ func reserveDemoPorts(t *testing.T) int { return testport.Successive(t, 2)[1] }
 // the same order.
 func TestKill9(t *testing.T) {
 	heavy.OrRace(t)
+	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), waitTimeout)
 	defer cancel()
 	r, err := demo.KillLeaders(ctx, t.Output(), testport.Successive(t, demo.DefaultNodes)[0], heavy.Choose(1, 3))

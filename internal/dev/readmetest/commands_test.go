@@ -45,6 +45,7 @@ type shell struct {
 // that start standalone and its client, then those of the operators' pages.
 func TestCommands(t *testing.T) {
 	heavy.Only(t) // TestTools of examples/standalone runs most of these commands, too
+	t.Parallel()
 	s := &shell{t: t, dir: t.TempDir(), ports: map[string]string{}}
 	linkStandalone(t, s.dir)
 	s.runCurl()
