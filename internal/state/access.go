@@ -95,8 +95,8 @@ func (t *tx) putMember(a *access) {
 		t.putMemberRecord(t.newFollowerKey(a.account, a.room), a.member)
 	} else {
 		t.putMemberRecord(t.newMemberKey(a.account, a.room), a.member)
-		t.releaseRead(a)
 	}
+	t.releaseRead(a)
 }
 
 // parentOf returns the room whose rules apply to a room: the parent of a

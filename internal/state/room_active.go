@@ -13,11 +13,15 @@ import (
 // one that it archives.
 const maxArchiveCandidates = 8
 
+// maxSkippedFavorites is the number of read favorites that a command passes to
+// find another read room.
+const maxSkippedFavorites = 100
+
 // activeList points to one of the lists in an ActiveRooms record.
 //
 // A full list has to find a read room, and reading all its rooms for each new
 // one would be too slow. So its first rooms are "kept": a command has seen that
-// they are more than interestRead, and the next commands skip them.
+// they are at least interestUnread, and the next commands skip them.
 type activeList struct {
 	rooms *[]uint64
 	kept  *uint32
@@ -37,6 +41,12 @@ func (l activeList) remove(i int) {
 	if i < int(*l.kept) {
 		*l.kept--
 	}
+}
+
+func (l activeList) moveToEnd(i int) {
+	room := (*l.rooms)[i]
+	l.remove(i)
+	*l.rooms = append(*l.rooms, room)
 }
 
 // listActive adds a room to the active rooms of an account, and archives
@@ -67,18 +77,28 @@ func fitsLargeList(rec *fsmpb.Room, active *fsmpb.ActiveRooms) bool {
 }
 
 // keepUnread extends the kept rooms of a list up to the first room that the
-// list can lose without harm.
+// list can lose without harm. Read favorites move to the end of the list, so
+// they are the next candidates if there is no such room.
 func (t *tx) keepUnread(account uint64, active *fsmpb.ActiveRooms, list activeList) {
 	if t.batch.meta.Level < 3 {
 		return
 	}
 
-	for _, room := range (*list.rooms)[*list.kept:] {
-		a := t.candidate(account, room)
-		if a == nil || a.interest() <= interestRead || fitsLargeList(a.rec, active) {
+	skipped := 0
+	for range len(*list.rooms) - int(*list.kept) {
+		next := int(*list.kept)
+		a := t.candidate(account, (*list.rooms)[next])
+		switch {
+		case a == nil, a.interest <= interestRead, fitsLargeList(a.rec, active):
 			return
+		case a.interest >= interestUnread:
+			*list.kept++
+		case skipped == maxSkippedFavorites:
+			return
+		default:
+			skipped++
+			list.moveToEnd(next)
 		}
-		*list.kept++
 	}
 }
 
@@ -92,7 +112,7 @@ func (t *tx) shortenList(account uint64, active *fsmpb.ActiveRooms, list activeL
 		first = 0
 	}
 
-	var best *access
+	var best *candidate
 	var at int
 	for i := first; i < min(len(*list.rooms), first+maxArchiveCandidates); i++ {
 		a := t.candidate(account, (*list.rooms)[i])
@@ -118,21 +138,27 @@ func (t *tx) shortenList(account uint64, active *fsmpb.ActiveRooms, list activeL
 	*list.rooms = slices.Concat(rooms[:first], rooms[at:], rooms[first:at])
 }
 
+// candidate is an active room that a command may archive.
+type candidate struct {
+	access
+	interest interest
+}
+
 // candidate returns the records of an active room. After nil, t.err has the
 // reason.
-func (t *tx) candidate(account, room uint64) *access {
-	a := &access{room: room, rec: t.room(room), member: t.member(account, room)}
+func (t *tx) candidate(account, room uint64) *candidate {
+	a := access{account: account, room: room, rec: t.room(room), member: t.member(account, room)}
 	if a.rec == nil || a.member == nil {
 		return nil
 	}
-	return a
+	return &candidate{a, t.interestIn(&a)}
 }
 
 // archivesBefore reports whether room a is a better choice for the archive than
 // room b.
-func archivesBefore(a, b *access) bool {
-	if a.interest() != b.interest() {
-		return a.interest() < b.interest()
+func archivesBefore(a, b *candidate) bool {
+	if a.interest != b.interest {
+		return a.interest < b.interest
 	}
 	return activityTime(a.rec) < activityTime(b.rec)
 }
@@ -144,24 +170,63 @@ type interest int
 const (
 	interestDeleted interest = iota
 	interestRead
+	interestReadFavorite // from level 3 on
 	interestUnread
 	interestFavorite
 	interestLarge
 )
 
-func (a *access) interest() interest {
-	switch m := a.member; {
+func (t *tx) interestIn(a *access) interest {
+	switch {
 	case a.rec.DeleteTimeMs != 0:
 		return interestDeleted
 	case a.rec.Members > MaxArchiveMembers:
 		return interestLarge
-	case m.Settings.GetFavorite():
+	}
+
+	hasLevel3 := t.batch.meta.Level >= 3
+	isUnread := looksUnread(a.rec, a.member) || (hasLevel3 && t.hasUnreadThread(a.account, a.room))
+	switch isFavorite := a.member.Settings.GetFavorite(); {
+	case isFavorite && (isUnread || !hasLevel3):
 		return interestFavorite
-	case readSeq(a.rec, m) < a.rec.LastSeq, m.ReadEdit != a.rec.LastEdit, m.Settings.GetMarkedUnread():
+	case isUnread:
 		return interestUnread
+	case isFavorite:
+		return interestReadFavorite
 	default:
 		return interestRead
 	}
+}
+
+// looksUnread reports whether the marker of a room or a thread is behind, or its
+// user has marked it as unread.
+func looksUnread(rec *fsmpb.Room, m *fsmpb.Member) bool {
+	return readSeq(rec, m) < rec.LastSeq || m.ReadEdit != rec.LastEdit || m.Settings.GetMarkedUnread()
+}
+
+// fewThreads is the number of threads below which hasUnreadThread examines those
+// of the room, and not those of the account.
+const fewThreads = 100
+
+// hasUnreadThread reports whether an account follows an unread thread of a room.
+// An archived room would take that thread out of the list and the badge.
+func (r *reader) hasUnreadThread(account, room uint64) bool {
+	if a := r.account(account); a.GetFollows()+a.GetFollowsByOthers() == 0 {
+		return false
+	}
+
+	threads := r.firstIDs(threadPrefix(room), fewThreads)
+	if len(threads) == fewThreads {
+		threads = r.followedThreads(account)
+	}
+	return slices.ContainsFunc(threads, func(thread uint64) bool {
+		rec := r.room(thread)
+		if rec.GetParent() != room || rec.DeleteTimeMs != 0 {
+			return false
+		}
+		m := r.follower(account, thread)
+		return !m.Left && looksUnread(rec, m)
+	})
 }
 
 // activityTime returns the time of the last message of a room, or else that of
@@ -170,18 +235,23 @@ func activityTime(rec *fsmpb.Room) int64 {
 	return cmp.Or(rec.MessageTimeMs, rec.ImportedTimeMs, rec.CreateTimeMs)
 }
 
-// releaseRead moves a kept room to the end of its list once it is read.
+// releaseRead moves a kept room to the end of its list once it is read. a is the
+// access to that room or to one of its threads.
 func (t *tx) releaseRead(a *access) {
-	if a.interest() > interestRead || !t.hasKeptRooms(a.account) {
+	if !t.hasKeptRooms(a.account) {
 		return
 	}
 
+	room := cmp.Or(a.rec.Parent, a.room)
 	active := t.activeRooms(a.account)
 	usual, byStrangers, _ := listsOf(active)
 	for _, list := range []activeList{usual, byStrangers} {
-		if i := slices.Index((*list.rooms)[:*list.kept], a.room); i >= 0 {
-			list.remove(i)
-			*list.rooms = append(*list.rooms, a.room)
+		i := slices.Index((*list.rooms)[:*list.kept], room)
+		if i < 0 {
+			continue
+		}
+		if c := t.candidate(a.account, room); c != nil && c.interest < interestUnread {
+			list.moveToEnd(i)
 			t.put(activeRoomsKey(a.account), active)
 		}
 	}

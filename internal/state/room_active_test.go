@@ -45,6 +45,58 @@ func TestArchive_FindsReadRoom(t *testing.T) {
 	})
 }
 
+// TestArchive_Favorites: a list loses its other read rooms first, then its read
+// favorites, and only then an unread room.
+func TestArchive_Favorites(t *testing.T) {
+	const favorites = 2 * maxArchiveCandidates
+	limitActiveRooms(t, favorites+2)
+	atLevels(t, 3, func(h *harness, hasLevel bool) {
+		nurse := h.addUser("nurse")
+		unread := h.openCase("unread", "nurse")
+		rooms := h.createRooms(nurse, favorites+1)
+		for _, room := range rooms[:favorites] {
+			h.mustApply(nurse, &UpdateNotificationSettings{Room: room, Settings: &NotificationSettings{Favorite: true}})
+		}
+		isArchived := func(room uint64) bool { return h.newView().member(nurse.Account, room).Archived }
+
+		h.openCase("first", "nurse")
+		assert.Equal(h.t, hasLevel, isArchived(rooms[favorites]))
+		for i := range favorites {
+			h.openCase(fmt.Sprint(i), "nurse")
+		}
+		assert.Equal(h.t, !hasLevel, isArchived(unread))
+	})
+}
+
+// TestArchive_UnreadThread: a room stays while a followed thread is unread,
+// however many threads it has.
+func TestArchive_UnreadThread(t *testing.T) {
+	limitActiveRooms(t, 2)
+	for _, threads := range []uint64{1, 101} {
+		h := newHarness(t)
+		nurse := h.addUser("nurse")
+		room := h.mustApply(Actor{}, &EnsureRoom{Key: "k", Members: []string{"nurse"}}).Room
+		var thread uint64
+		for root := uint64(1); root <= threads; root++ {
+			post := &PostMessage{Message: &SendMessage{Target: ToRoom(room), Text: "x"}}
+			if root == threads {
+				post.Sender = "nurse"
+			}
+			h.mustApply(Actor{}, post)
+			thread = h.mustApply(Actor{}, &PostMessage{Message: &SendMessage{Target: ToRoom(room), ThreadRoot: root, Text: "x"}}).Room
+		}
+
+		h.nowMS++
+		h.createRooms(nurse, 1)
+		second := h.openCase("second", "nurse")
+		h.checkActive(nurse, room, second)
+
+		h.mustApply(nurse, &MarkRead{Room: thread, Seq: 1})
+		third := h.openCase("third", "nurse")
+		h.checkActive(nurse, second, third)
+	}
+}
+
 // TestArchive_UnreadStays: whatever a user does, a command archives an unread
 // room only if the list had no read one.
 func TestArchive_UnreadStays(t *testing.T) {
@@ -62,16 +114,28 @@ func TestArchive_UnreadStays(t *testing.T) {
 			for _, id := range v.activeRoomIDs(nurse.Account) {
 				r, err := v.Room(nurse.Account, id)
 				assert.NoError(t, err)
-				if r.Unread > 0 || r.Settings.GetMarkedUnread() {
+				isUnread := r.Unread > 0
+				_, err = v.FollowedThreads(nurse.Account, id, 0, MaxFollowed, func(thread Room) bool {
+					isUnread = isUnread || thread.Unread > 0
+					return true
+				})
+				assert.NoError(t, err)
+				if isUnread || r.Settings.GetMarkedUnread() {
 					unread = append(unread, id)
-				} else if !r.Settings.GetFavorite() {
+				} else {
 					hasRead = true
 				}
 			}
 
 			room := rooms[len(rooms)-1-g.IntN(min(len(rooms), 30))]
 			send := &SendMessage{Target: ToRoom(room), Text: "x"}
-			switch g.IntN(12) {
+			reply := &SendMessage{Target: ToRoom(room), ThreadRoot: 1, Text: "x", Mentions: []string{"nurse"}}
+			switch g.IntN(16) {
+			case 7, 8:
+				h.mustApply(nurse, send)
+				h.mustApply(Actor{}, &PostMessage{Message: reply})
+			case 9, 10:
+				h.mustApply(nurse, reply)
 			case 0:
 				h.mustApply(nurse, &MarkRead{Room: room, Seq: v.room(room).LastSeq})
 			case 1:

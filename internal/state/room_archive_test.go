@@ -50,7 +50,11 @@ func (h *harness) checkArchive(v *View, account uint64) {
 		h.t.Fatalf("account %d has the active rooms %v, want %v", account, active, want)
 	}
 	for _, room := range slices.Concat(active.Usual[:active.UsualKept], active.ByStrangers[:active.ByStrangersKept]) {
-		if a := (&access{rec: v.room(room), member: v.member(account, room)}); a.interest() == interestRead {
+		rec := v.room(room)
+		mayBeKept := rec.DeleteTimeMs != 0 || rec.Members > MaxArchiveMembers ||
+			looksUnread(rec, v.member(account, room)) || v.hasUnreadThread(account, room) ||
+			(rec.FirstSeq > 1 && len(v.followedThreads(account)) > 0) // the unread thread may have expired
+		if !mayBeKept {
 			h.t.Fatalf("account %d keeps the read room %d: %v", account, room, active)
 		}
 	}
