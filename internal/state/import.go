@@ -233,6 +233,12 @@ func (im *importer) openRoom() (r *Result) {
 		}
 	}
 
+	if !isNew {
+		if r := im.adoptRecordKeeping(id); r != nil {
+			return r
+		}
+	}
+
 	rec := im.tx.room(id)
 	if !isManaged(rec) {
 		return newRejection(fsmpb.Reason_REASON_NO_SUCH_ROOM)

@@ -94,6 +94,7 @@ func (im *importer) addVersions(room, seq uint64, msg *fsmpb.Message, versions [
 			version.Editor = im.ensureAccount(*v.Editor)
 		}
 		im.addVersion(room, seq, msg, version)
+		im.recordEditor(im.room.id, msg, version)
 	}
 }
 
@@ -124,4 +125,24 @@ func (im *importer) fillDeleted(to *conversation, seq uint64, msg *fsmpb.Message
 	})
 	msg.ReplyTo = 0
 	msg.DeleteTimeMs = min(max(m.Versions[len(m.Versions)-1].ReplaceTimeMs, m.TimeMs), im.nowMS)
+}
+
+// adoptRecordKeeping gives the rule and the hold of an export to a room that
+// exists already, such as a direct room that its users have opened. Otherwise
+// the messages would arrive without their protection. An import ends neither of
+// them, and does not undo a later decision in this cluster.
+func (im *importer) adoptRecordKeeping(room uint64) (rejection *Result) {
+	c := im.command
+	rec := im.tx.room(room)
+	beginsRecord := c.Details.GetKeepsVersions() && !rec.GetKeepsVersions()
+	beginsHold := c.Details.GetLegalHold() && !rec.GetLegalHold()
+	if (!beginsRecord && !beginsHold) || int64(c.ExportTimeMs) < im.details(room).RecordKeepingTimeMs {
+		return nil
+	}
+
+	change := &AdminSetRecordKeeping{Room: room, KeepVersions: new(true), LegalHold: new(beginsHold || rec.GetLegalHold())}
+	if r := im.adminSetRecordKeeping(change); r.Room == 0 {
+		return r
+	}
+	return nil
 }

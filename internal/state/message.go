@@ -420,7 +420,9 @@ func (t *tx) editMessage(m *openedMessage, c *UpdateMessage, editor uint64) *Res
 	}
 
 	m.Revision++
-	m.UpdateTimeMs = t.batch.meta.TimeMs
+	if !repeats(m, replaced) {
+		m.UpdateTimeMs = t.batch.meta.TimeMs
+	}
 	r := t.recordMessage(m, nil)
 	effect := t.addEffect()
 	if addsMention {

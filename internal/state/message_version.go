@@ -45,11 +45,17 @@ func (t *tx) beginEdit(m *openedMessage, c *UpdateMessage) (replaced *fsmpb.Mess
 	return contentOf(m.Message)
 }
 
-// keepEdited stores the result of beginEdit as a version. An edit that changes
-// nothing has none, because it may be a retry with a new operation ID.
+// repeats reports whether an edit has left the result of beginEdit as it was. It
+// may be a retry with a new operation ID, so it has no version. Nor does it change
+// the time of the content, which a later version gets.
+func repeats(m *openedMessage, replaced *fsmpb.Message) bool {
+	return replaced != nil && proto.Equal(replaced, contentOf(m.Message))
+}
+
+// keepEdited stores the result of beginEdit as a version.
 func (t *tx) keepEdited(m *openedMessage, replaced *fsmpb.Message, editor uint64) (rejection *Result) {
 	switch {
-	case replaced == nil, proto.Equal(replaced, contentOf(m.Message)):
+	case replaced == nil, repeats(m, replaced):
 		return nil
 	case m.Versions >= MaxVersions || m.VersionBytes+versionCharge(replaced) > MaxVersionBytes:
 		return limitReached("this room keeps at most %d versions of a message, with %d KiB; send a new message",
@@ -68,6 +74,7 @@ func (t *tx) keepDeleted(m *openedMessage) {
 		version := t.newVersion(contentOf(m.Message), t.account)
 		version.Deleted = true
 		t.addVersion(m.room, m.seq, m.Message, version)
+		t.recordEditor(cmp.Or(m.rec.Parent, m.room), m.Message, version)
 	}
 }
 
@@ -86,6 +93,14 @@ func (t *tx) addVersion(room, seq uint64, m *fsmpb.Message, version *fsmpb.Versi
 	m.VersionBytes += versionCharge(version.Content)
 	t.put(versionKey(room, seq, m.Versions), version)
 	t.keepFiles(filesOf(version.Content.Attachments))
+}
+
+// recordEditor stores that a version in a room or in one of its threads names
+// somebody other than the sender, so that a legal hold preserves that account too.
+func (t *tx) recordEditor(room uint64, m *fsmpb.Message, version *fsmpb.Version) {
+	if version.Editor != 0 && version.Editor != m.Sender {
+		t.set(editedKey(version.Editor, room), nil)
+	}
 }
 
 // keepFiles makes files outlast the edits and the deletion of their message.

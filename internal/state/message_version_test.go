@@ -83,6 +83,21 @@ func TestVersions(t *testing.T) {
 	assert.Equal(t, [2]int64{sentMS, r.nowMS}, [2]int64{oldest.Content.TimeMS, oldest.ReplaceTimeMS})
 }
 
+// TestVersions_SameEdit: a sender cannot postdate a text by an edit that changes
+// nothing.
+func TestVersions_SameEdit(t *testing.T) {
+	r := newRecordRoom(t)
+	sentMS := r.nowMS
+	seq := r.send(r.bob, "50 mg")
+	for _, text := range []string{"50 mg", "5 mg"} {
+		r.nowMS += 1000
+		r.mustApply(r.bob, r.newEdit(seq, text))
+	}
+
+	r.checkVersions(seq, `50 mg by "bob" false false`)
+	assert.Equal(t, sentMS, must.Get(r.newView().Versions(r.room, seq))[0].Content.TimeMS)
+}
+
 // TestVersions_Off: a room without the rule stores nothing more. Turning the rule
 // off keeps the versions so far, and their files.
 func TestVersions_Off(t *testing.T) {
@@ -279,6 +294,48 @@ func TestLegalHold(t *testing.T) {
 	assert.True(t, hasExpired())
 	assert.Equal(t, []uint64{room}, must.Get(r.newView().RoomsWithRetention(index)))
 	r.mustApply(Actor{}, &AdminDeleteAccount{Name: "carl", Erase: true})
+}
+
+// TestLegalHold_Editor: a moderator who has only deleted a message cannot take
+// their name out of the record, neither here nor after a move.
+func TestLegalHold_Editor(t *testing.T) {
+	r := newRecordRoom(t)
+	r.send(r.bob, "root")
+	reply := r.mustApply(r.bob, &SendMessage{Target: ToRoom(r.room), ThreadRoot: 1, Text: "x"})
+	r.mustApply(r.alice, &DeleteMessages{Room: reply.Room, Seqs: []uint64{reply.Seq}})
+	r.mustApply(Actor{}, &AdminSetRecordKeeping{Room: r.room, LegalHold: new(true)})
+	r.checkRejected(r.alice, nil, &DeleteAccount{PasswordVersion: 1}, chaterr.ErrLegalHold)
+
+	deletion := &ImportedVersion{Text: "x", ReplaceTimeMs: 2000, Editor: new(uint32(1)), Deleted: true}
+	r.mustApply(Actor{}, &ImportMessages{
+		RoomKey:  "moved",
+		Details:  &ImportedDetails{LegalHold: true},
+		Users:    []*ImportedUser{{Name: "sender"}, {Name: "moderator"}},
+		Messages: []*ImportedMessage{{Key: 1, TimeMs: 1000, Deleted: true, Versions: []*ImportedVersion{deletion}}},
+	})
+	r.checkRejected(Actor{}, nil, &AdminDeleteAccount{Name: "moderator"}, chaterr.ErrLegalHold)
+}
+
+// TestImport_HoldOfExistingRoom: a hold arrives with the messages, also if the
+// target has the room already. The same export does not undo its end.
+func TestImport_HoldOfExistingRoom(t *testing.T) {
+	h, alice, _, _ := newFileRoom(t)
+	room := h.mustApply(alice, &OpenDirectRoom{Name: "bob"}).Room
+	move := &ImportMessages{
+		Direct:       []uint32{0, 1},
+		Details:      &ImportedDetails{LegalHold: true},
+		Users:        []*ImportedUser{{Name: "alice"}, {Name: "bob"}},
+		Messages:     []*ImportedMessage{{Key: 1, TimeMs: 1000, Text: "x"}},
+		ExportTimeMs: uint64(h.nowMS),
+	}
+	assert.Equal(t, room, h.mustApply(Actor{}, move).Room)
+	moved := must.Get(h.newView().HostRoom(room))
+	assert.True(t, moved.KeepsVersions && moved.LegalHold)
+
+	h.nowMS++
+	h.mustApply(Actor{}, &AdminSetRecordKeeping{Room: room, LegalHold: new(false)})
+	h.mustApply(Actor{}, move)
+	assert.False(t, must.Get(h.newView().HostRoom(room)).LegalHold)
 }
 
 func TestLegalHold_Guest(t *testing.T) {

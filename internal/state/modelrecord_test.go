@@ -51,6 +51,7 @@ func (m *model) deleteMessage(room *modelRoom, msg *modelMessage) {
 	versions := msg.versions
 	if room.top().keepsVersions && !msg.deleted {
 		versions = append(versions, modelVersion{msg.text, msg.data, msg.files, m.actor, true})
+		room.top().editors = append(room.top().editors, m.actor)
 	}
 	msg.delete()
 	msg.versions = versions
@@ -60,12 +61,13 @@ func (m *modelMessage) hasVersionWith(file string) bool {
 	return slices.ContainsFunc(m.versions, func(v modelVersion) bool { return slices.Contains(v.files, file) })
 }
 
-// isHeld reports whether an account has written in a room on hold.
+// isHeld reports whether an account has written or deleted in a room on hold.
 func (m *model) isHeld(account uint64) bool {
 	isOwn := func(msg modelMessage) bool { return msg.sender == account || msg.requester == account }
 	for _, room := range m.rooms {
 		isDirectUser := room.isDirect() && room.top().members[account] != nil
-		if room.top().isHeld && (isDirectUser || slices.ContainsFunc(room.messages, isOwn)) {
+		isEditor := slices.Contains(room.editors, account)
+		if room.top().isHeld && (isDirectUser || isEditor || slices.ContainsFunc(room.messages, isOwn)) {
 			return true
 		}
 	}

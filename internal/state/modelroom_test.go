@@ -25,6 +25,8 @@ type modelRoom struct {
 	joins       int
 	accounts    map[uint64]*modelAccount // of the model
 
+	editors []uint64 // who have deleted a message while the room kept versions
+
 	avatarFromHost        bool
 	keepsVersions, isHeld bool
 	outlivesUsers         bool // a direct room has kept versions when its last user was deleted

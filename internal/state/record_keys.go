@@ -241,6 +241,7 @@ const (
 	listRequested      = 26 // rooms and threads with a message on behalf of an account, and the rooms of these threads
 	listAppeared       = 27 // members who have appeared in a room; see room_audience.go
 	listLegalHolds     = 28 // rooms on a legal hold
+	listEdited         = 29 // rooms with a version of another sender's message that names an account as its editor
 )
 
 func allListsPrefix(owner uint64) []byte         { return key(keyList, owner) }
@@ -338,6 +339,9 @@ func joinedRoomPrefix(account uint64) []byte    { return key(keyList, account, l
 
 func requestedKey(account, room uint64) []byte { return key(keyList, account, listRequested, room) }
 func requestedPrefix(account uint64) []byte    { return key(keyList, account, listRequested) }
+
+func editedKey(account, room uint64) []byte { return key(keyList, account, listEdited, room) }
+func editedPrefix(account uint64) []byte    { return key(keyList, account, listEdited) }
 
 // Lists of the cluster, whose owner is 0.
 

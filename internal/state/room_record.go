@@ -91,8 +91,9 @@ func expiryMS(rec *fsmpb.Room, s *Settings) int64 {
 	return retentionMS(rec.GetRules(), s)
 }
 
-// checkLegalHolds returns a rejection if an account has written in a room on hold.
-// Even a deletion without an erasure would take the name from its messages.
+// checkLegalHolds returns a rejection if an account has written or deleted a
+// message in a room on hold. Even a deletion without an erasure would take its name
+// from the record.
 func (t *tx) checkLegalHolds(account uint64) *Result {
 	switch room := t.findHeldRoom(account); {
 	case room == 0:
@@ -100,7 +101,7 @@ func (t *tx) checkLegalHolds(account uint64) *Result {
 	case t.account == account: // only operators may know the room
 		return onLegalHold("messages of this account must be preserved; ask an operator")
 	default:
-		return onLegalHold(fmt.Sprintf("the user has written in the room r%d; disable the account, or end the hold", room))
+		return onLegalHold(fmt.Sprintf("the user is in the record of the room r%d; disable the account, or end the hold", room))
 	}
 }
 
@@ -108,21 +109,25 @@ func (t *tx) checkLegalHolds(account uint64) *Result {
 // account, and not those on hold.
 const fewRooms = 100
 
-// findHeldRoom returns a room on hold whose messages the erasure of an account
-// may remove, or 0.
+// findHeldRoom returns a room on hold whose record the deletion or the erasure of
+// an account may change, or 0.
 func (r *reader) findHeldRoom(account uint64) uint64 {
 	if r.countEntries(legalHoldPrefix(), 1) == 0 {
 		return 0
 	}
 
-	rooms := slices.Concat(r.firstIDs(memberPrefix(account), fewRooms), r.firstIDs(requestedPrefix(account), fewRooms))
+	rooms := slices.Concat(
+		r.firstIDs(memberPrefix(account), fewRooms),
+		r.firstIDs(requestedPrefix(account), fewRooms),
+		r.firstIDs(editedPrefix(account), fewRooms),
+	)
 	if len(rooms) >= fewRooms {
 		rooms = r.firstIDs(legalHoldPrefix(), MaxLegalHolds)
 	}
 
 	for _, room := range rooms {
 		m := r.storedMember(account, room)
-		hasWritten := m.GetSentSeq() != 0 || r.has(requestedKey(account, room))
+		hasWritten := m.GetSentSeq() != 0 || r.has(requestedKey(account, room)) || r.has(editedKey(account, room))
 		if m == nil && !hasWritten {
 			continue
 		}
