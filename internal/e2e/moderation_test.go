@@ -45,6 +45,32 @@ func TestReport_BySender(t *testing.T) {
 	})
 }
 
+// TestReport_BySenderRetry: a retry gets the result of the first attempt, even if
+// the sender has written again, or has deleted everything.
+func TestReport_BySenderRetry(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx := t.Context()
+		c := chattest.New(t, 1)
+		alice, bob := c.Client("alice"), c.Client("bob")
+		to := roomWith(t, c, "team", "alice", "bob")
+		first := must.Get(bob.Send(ctx, to, client.Draft{Text: "insult"}))
+
+		r := &chatpb.ReportMessageRequest{OperationId: alice.NewOperationID(), RoomId: first.RoomID, Sender: "bob"}
+		report := func() error {
+			return alice.Invoke(ctx, chatpb.MessageService_ReportMessage_FullMethodName, r, &chatpb.ReportMessageResponse{})
+		}
+		assert.NoError(t, report())
+		second := must.Get(bob.Send(ctx, to, client.Draft{Text: "another"}))
+		assert.NoError(t, report())
+		must.Do(bob.Delete(ctx, first.RoomID, first.Seq, second.Seq))
+		assert.NoError(t, report())
+
+		r.Sender = "alice"
+		assert.IsError(t, report(), client.ErrOperationMismatch)
+		assert.Equal(t, 1, len(must.Get(c.Leader().Admin().ListReports(ctx, &adminpb.ListReportsRequest{})).Reports))
+	})
+}
+
 // TestListRooms_ByID: the room with an ID comes first, and appears once. A room
 // whose name imitates that ID cannot hide behind it.
 func TestListRooms_ByID(t *testing.T) {

@@ -414,14 +414,11 @@ func (s messageService) ReportMessage(
 		return nil, err
 	}
 
-	command := &state.ReportMessage{Room: id, Seq: r.Seq, Reason: r.Reason}
 	if r.Sender != "" {
-		if command.Seq, err = s.findReportedMessage(ctx, id, r); err != nil {
-			return nil, err
-		}
+		return &chatpb.ReportMessageResponse{}, s.reportSender(ctx, id, r)
 	}
 
-	_, err = s.proposeCommand(ctx, r.OperationId, command)
+	_, err = s.proposeCommand(ctx, r.OperationId, &state.ReportMessage{Room: id, Seq: r.Seq, Reason: r.Reason})
 	return &chatpb.ReportMessageResponse{}, err
 }
 
@@ -429,24 +426,49 @@ func (s messageService) ReportMessage(
 // finds the message of a sender.
 const maxReportDistance = 10_000
 
-// findReportedMessage returns the number of the message for a report that names
-// a sender.
-func (s messageService) findReportedMessage(
-	ctx context.Context, room uint64, r *chatpb.ReportMessageRequest,
-) (seq uint64, err error) {
+// reportSender reports the newest message of a sender. A retry may find another
+// message or none, and still gets the result of an earlier attempt.
+func (s messageService) reportSender(ctx context.Context, room uint64, r *chatpb.ReportMessageRequest) error {
 	if r.Seq != 0 {
-		return 0, grpcerr.Invalid("sender", "cannot be combined with seq; set one of them")
+		return grpcerr.Invalid("sender", "cannot be combined with seq; set one of them")
 	}
 	sender, err := s.accountName("sender", r.Sender)
 	if err != nil {
-		return 0, err
+		return err
 	}
 
+	// This command is equal in all attempts. Only its hash reaches the log.
+	caller := callerFromContext(ctx)
+	request, err := newCommand(caller, r.OperationId, &state.ReportMessage{Room: room, Reason: sender + "\x00" + r.Reason})
+	if err != nil {
+		return err
+	}
+	if isRejectedRetry(ctx) {
+		_, err = s.propose(ctx, request)
+		return err
+	}
+
+	report := &state.ReportMessage{Room: room, Reason: r.Reason}
 	err = s.withScanView(ctx, func(v *state.View) (err error) {
-		seq, err = v.LastMessageOf(callerFromContext(ctx).Account, room, sender, maxReportDistance)
+		report.Seq, err = v.LastMessageOf(caller.Account, room, sender, maxReportDistance)
 		return err
 	})
-	return seq, err
+	isRejected := errors.Is(err, chaterr.ErrNoSuchMessage) || errors.Is(err, chaterr.ErrNotMember)
+	if isRejected && r.OperationId != "" { // as in proposeChecked
+		_, err = s.propose(context.WithValue(ctx, hookCallKey{}, &hookCall{rejection: err}), request)
+		return err
+	}
+	if err != nil {
+		return err
+	}
+
+	command, err := state.NewCommand(caller, request.OperationId, report)
+	if err != nil {
+		return err
+	}
+	command.RequestHash = state.RequestHash(request)
+	_, err = s.propose(ctx, command)
+	return err
 }
 
 // maxPageBytes is the size at which a page of messages, rooms or exported
