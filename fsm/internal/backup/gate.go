@@ -15,8 +15,8 @@ import (
 
 const (
 	// gateInterval replaces uploadInterval while an entry waits for its upload.
-	// With the renewals of the lease, a node stores less than ten objects a
-	// second.
+	// With the renewals of the lease, a node with several callers stores less
+	// than ten objects a second.
 	gateInterval = 110 * time.Millisecond
 	// loneInterval replaces gateInterval after the upload of one command behind which
 	// no other was waiting. A longer pause would delay the next change of a lone
