@@ -213,8 +213,8 @@ type AdminServiceClient interface {
 	// the versions with their messages.
 	//
 	// During a legal hold, no message of the room expires. DeleteRoom fails, and so
-	// does the deletion or erasure of an account that has written in the room.
-	// An erasure that has already begun continues.
+	// does the deletion or erasure of an account that has written or deleted a
+	// message in the room. An erasure that has already begun continues.
 	//
 	// Reasons:
 	//
@@ -638,8 +638,8 @@ type AdminServiceServer interface {
 	// the versions with their messages.
 	//
 	// During a legal hold, no message of the room expires. DeleteRoom fails, and so
-	// does the deletion or erasure of an account that has written in the room.
-	// An erasure that has already begun continues.
+	// does the deletion or erasure of an account that has written or deleted a
+	// message in the room. An erasure that has already begun continues.
 	//
 	// Reasons:
 	//

@@ -1406,7 +1406,9 @@ type ImportMessagesRequest struct {
 	// if only one of the two imports has an ID. The cluster stores only a hash.
 	UserSourceIds map[string]string `protobuf:"bytes,14,rep,name=user_source_ids,json=userSourceIds,proto3" json:"user_source_ids,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	// The rest of a room that this call creates. With it, a room is created even
-	// without members and messages, and no sender becomes its owner.
+	// without members and messages, and no sender becomes its owner. An existing
+	// room gains only keeps_versions and legal_hold, unless SetRecordKeeping was
+	// called for it after export_time.
 	Details *ImportedRoomDetails `protobuf:"bytes,15,opt,name=details,proto3" json:"details,omitempty"`
 	// Up to 1,000 memberships, which are added after the messages of the request.
 	// Unlike members, they have roles and read markers. Import bans before the

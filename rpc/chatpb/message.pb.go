@@ -2725,8 +2725,6 @@ type ReportMessageRequest struct {
 	Reason string `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
 	// Instead of seq: report the newest message of this user among the last
 	// 10,000 of the room. A caller who blocks the user cannot list that message.
-	// If the user has written again, a retry fails with OPERATION_MISMATCH, which
-	// means that the first attempt has arrived.
 	Sender        string `protobuf:"bytes,5,opt,name=sender,proto3" json:"sender,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

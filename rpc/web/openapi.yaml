@@ -1692,9 +1692,9 @@ paths:
         members notice nothing.
 
         A user has at most 1,000 active rooms. For each further room, the cluster
-        archives one of the eight that have been active longest: the one with the
-        oldest last message, if possible one that is read and not a favorite. Two
-        kinds of rooms count separately, with 1,000 each:
+        archives an old one, if possible one that is read and not a favorite. From
+        feature level 3 on, a room with unread messages or threads outlasts all read
+        rooms. Two kinds of rooms count separately, with 1,000 each:
 
           - Direct rooms that other users have opened, until the user opens them or
             sends a message. So unknown senders cannot displace the rooms of a
@@ -2382,8 +2382,8 @@ paths:
         the versions with their messages.
 
         During a legal hold, no message of the room expires. DeleteRoom fails, and so
-        does the deletion or erasure of an account that has written in the room.
-        An erasure that has already begun continues.
+        does the deletion or erasure of an account that has written or deleted a
+        message in the room. An erasure that has already begun continues.
 
         Reasons:
 
@@ -4064,7 +4064,9 @@ definitions:
         $ref: '#/definitions/ImportedRoomDetails'
         description: |-
           The rest of a room that this call creates. With it, a room is created even
-          without members and messages, and no sender becomes its owner.
+          without members and messages, and no sender becomes its owner. An existing
+          room gains only keeps_versions and legal_hold, unless SetRecordKeeping was
+          called for it after export_time.
       memberships:
         type: array
         items:
@@ -5453,8 +5455,6 @@ definitions:
         description: |-
           Instead of seq: report the newest message of this user among the last
           10,000 of the room. A caller who blocks the user cannot list that message.
-          If the user has written again, a retry fails with OPERATION_MISMATCH, which
-          means that the first attempt has arrived.
   ReportMessageResponse:
     type: object
   ResolveReportRequest:

@@ -1456,8 +1456,6 @@ export type ReportMessageRequest = Message$1<"raftchat.v1.ReportMessageRequest">
   /**
    * Instead of seq: report the newest message of this user among the last
    * 10,000 of the room. A caller who blocks the user cannot list that message.
-   * If the user has written again, a retry fails with OPERATION_MISMATCH, which
-   * means that the first attempt has arrived.
    *
    * @generated from field: string sender = 5;
    */

@@ -1708,9 +1708,9 @@ export const RoomService: GenService<{
    * members notice nothing.
    *
    * A user has at most 1,000 active rooms. For each further room, the cluster
-   * archives one of the eight that have been active longest: the one with the
-   * oldest last message, if possible one that is read and not a favorite. Two
-   * kinds of rooms count separately, with 1,000 each:
+   * archives an old one, if possible one that is read and not a favorite. From
+   * feature level 3 on, a room with unread messages or threads outlasts all read
+   * rooms. Two kinds of rooms count separately, with 1,000 each:
    *
    *   - Direct rooms that other users have opened, until the user opens them or
    *     sends a message. So unknown senders cannot displace the rooms of a

@@ -1456,8 +1456,8 @@ export const AdminService: GenService<{
    * the versions with their messages.
    *
    * During a legal hold, no message of the room expires. DeleteRoom fails, and so
-   * does the deletion or erasure of an account that has written in the room.
-   * An erasure that has already begun continues.
+   * does the deletion or erasure of an account that has written or deleted a
+   * message in the room. An erasure that has already begun continues.
    *
    * Reasons:
    *

@@ -816,7 +816,9 @@ export type ImportMessagesRequest = Message<"raftchat.admin.v1.ImportMessagesReq
 
   /**
    * The rest of a room that this call creates. With it, a room is created even
-   * without members and messages, and no sender becomes its owner.
+   * without members and messages, and no sender becomes its owner. An existing
+   * room gains only keeps_versions and legal_hold, unless SetRecordKeeping was
+   * called for it after export_time.
    *
    * @generated from field: raftchat.admin.v1.ImportedRoomDetails details = 15;
    */
