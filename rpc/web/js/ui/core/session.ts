@@ -1,18 +1,20 @@
-import { Client, Mirror, Operation, reason, retryable, type Account, type Settings } from "chat-client";
-import type { Event as ChatEvent, MirrorOptions } from "chat-client";
+import { Client, Operation, reason } from "chat-client";
+import type { Account, Event as ChatEvent, Mirror, MirrorOptions, Settings } from "chat-client";
 import { isBrowser } from "./browser.ts";
 import { ClusterSettings } from "./clustersettings.ts";
 import type { Configuration } from "./configuration.ts";
 import { retryDelay, sleep } from "./delays.ts";
-import { DrawLimiter } from "./events.ts";
 import type { LocalFiles } from "./localfiles.ts";
-import { announceReplacement, loginKey, readLogin, timeToReplacement, writeLogin } from "./login.ts";
+import { loginKey, readLogin, writeLogin } from "./login.ts";
 import { beginLogout, resumeLogouts } from "./logouts.ts";
-import { closePushNotifications, endPushOfOthers } from "./push.ts";
+import { openMirror } from "./openmirror.ts";
+import { OwnLogin } from "./ownlogin.ts";
+import { Recovery } from "./recovery.ts";
 import { Redraws } from "./redraws.ts";
 import { writePopup } from "./storage.ts";
 import { followTabs, tellTabs, type TabMessage } from "./tabs.ts";
-import { forgetKey, removeAllData, removePlainData, rescuePlainData, UserData } from "./userdata.ts";
+import { UserCheck } from "./usercheck.ts";
+import { forgetKey, removeAllData, removePlainData, UserData } from "./userdata.ts";
 import type { UserStore } from "./userstore.ts";
 
 export { retryDelay, sleep };
@@ -26,12 +28,6 @@ const patience = 4000;
  * login would otherwise keep the session of that user open.
  */
 const checksAfterLogout = [1000, 4000, 15_000];
-
-/**
- * The number of times that a page tries a rejected cookie again, which takes
- * about ten minutes.
- */
-const maxCookieRetries = 20;
 
 /**
  * Session is the connection that all elements of a page share. It starts when
@@ -108,18 +104,25 @@ class Session {
   #isStarted = false;
   #isLate = false;
   #closed = new AbortController(); // ends the work of the last #connect
-  #token = ""; // of the stored login that this tab uses
   #closings = 0; // counts the calls of #close
-  #confirmation?: Promise<void>; // that has not begun yet
-  #reconfiguration?: Promise<void>; // asks for the user of a new configuration
-  #failures = 0; // since the mirror was last live
+  #recovery: Recovery = new Recovery(this);
+
+  #login: OwnLogin = new OwnLogin(this, {
+    forget: (user) => this.#forget(user, removePlainData),
+    pause: (ms) => this.#pause(ms),
+  });
+
+  #userCheck: UserCheck = new UserCheck(this, {
+    watchClosings: () => this.#watchClosings(),
+    offersLogin: () => this.#offersLogin(),
+  });
 
   /**
    * Whether the user has logged in with <chat-app>, and not with the
    * application.
    */
   get hasOwnLogin(): boolean {
-    return this.#token !== "";
+    return this.#login.token !== "";
   }
 
   /** The argument of the last call of {@link configure}. */
@@ -129,7 +132,7 @@ class Session {
 
   /** Whether a form to log in is the way to an open session. */
   get needsLogin(): boolean {
-    return this.state === "loggedOut" && this.#usesLogins && !this.#token && !!this.settings && !this.#hasHostAccounts;
+    return this.state === "loggedOut" && !this.hasOwnLogin && this.#hasLoginForm;
   }
 
   /** Whether the start takes unusually long. The session keeps trying. */
@@ -146,24 +149,12 @@ class Session {
     return this.state === "loggedOut" && !!this.error && reason(this.error) !== "UNAUTHENTICATED" && !this.needsLogin;
   }
 
-  /**
-   * Whether the session tries to start again by itself. It also does so for a
-   * cookie that has worked, because many middlewares treat a failure of their
-   * database as a missing login.
-   */
-  get #mayRecover() {
-    if (this.hasFailed) return true;
-
-    const usesCookie = !this.#token && !this.#configuration.token && !this.needsLogin;
-    return usesCookie && !!this.user && !!this.error && this.#failures < maxCookieRetries;
-  }
-
   get #hasHostAccounts() {
     return !!this.#cluster.response?.hostAccounts;
   }
 
-  get #usesLogins() {
-    return !this.#configuration.user && !this.#configuration.token;
+  get #hasLoginForm() {
+    return this.#login.isEnabled && !!this.settings && !this.#hasHostAccounts;
   }
 
   /**
@@ -193,58 +184,23 @@ class Session {
    * cannot have changed.
    */
   confirmUser(): Promise<void> | undefined {
-    if (this.#reconfiguration) return this.#reconfiguration;
-    if (this.state === "starting" || this.#token || typeof this.#configuration.token === "string") return;
-
-    // The elements of one task share a call.
-    this.#confirmation ??= sleep().then(() => {
-      this.#confirmation = undefined;
-      return this.#followUser();
-    });
-    return this.#confirmation;
-  }
-
-  async #followUser(): Promise<void> {
-    const closings = this.#closings;
-    const isCurrent = () => closings === this.#closings;
-    if (this.state === "starting" || this.#token) return;
-
-    // A new client has no token of the old user.
-    const ask = async () => this.#identify(new Client(this.#configuration), isCurrent);
-    const user = await ask().catch(() => "");
-    const shownUser = this.state === "open" ? this.user : "";
-    if (isCurrent() && user !== shownUser) return this.reconnect();
-
-    // The new user's cookie may have ended the old user's session meanwhile.
-    if (!isCurrent() && this.state === "loggedOut" && this.error) await this.#followUser();
+    return this.#userCheck.confirm();
   }
 
   /** configure is described at the function {@link configure}. */
   configure(configuration: Configuration) {
     const old = this.#configuration;
     this.#configuration = configuration;
-    this.#reconfiguration = undefined;
+    this.#userCheck.cancelReconfiguration();
     if (!this.#isStarted) return;
 
     const hasSameNodes = String(old.endpoints?.toSorted()) === String(configuration.endpoints?.toSorted());
-    const login = this.#usesLogins ? readLogin() : undefined;
-    if (this.state !== "open" || !hasSameNodes || (login?.token ?? "") !== this.#token) return this.reconnect();
+    const login = this.#login.read();
+    if (this.state !== "open" || !hasSameNodes || (login?.token ?? "") !== this.#login.token) return this.reconnect();
 
     const known = login?.user || configuration.user;
-    if (known) return this.#continueAs(known);
-
-    // The session stays on the screen meanwhile, perhaps in front of the next
-    // user. So a user who is not known soon counts as another one.
-    const isCurrent = () => this.#reconfiguration === reconfiguration;
-    const ask = () => this.#identify(new Client(configuration), isCurrent);
-    const reconfiguration: Promise<void> = Promise.race([Promise.resolve().then(ask), sleep(patience)])
-      .catch(() => "")
-      .then((user) => {
-        if (!isCurrent()) return this.#reconfiguration; // for the elements that wait
-        this.#reconfiguration = undefined;
-        if (configuration === this.#configuration) this.#continueAs(user); // and not after a logout
-      });
-    this.#reconfiguration = reconfiguration;
+    if (known) this.#continueAs(known);
+    else this.#userCheck.reconfigure(patience, (user) => this.#continueAs(user));
   }
 
   /**
@@ -253,7 +209,7 @@ class Session {
    * typing. So the session of the same user only gets the new credentials.
    */
   #continueAs(user?: string) {
-    const { token = this.#token, fetch } = this.#configuration;
+    const { token = this.#login.token, fetch } = this.#configuration;
     const isSameUser = this.state === "open" && user === this.user;
     if (isSameUser && this.client.updateCredentials({ token, fetch })) this.notify();
     else this.reconnect();
@@ -267,34 +223,19 @@ class Session {
    * its method login or loginAsGuest.
    */
   async logIn(start: (client: Client) => Promise<Account>) {
-    const client = new Client(this.#configuration);
-    const { name: user } = await start(client);
-
-    const previous = readLogin();
-    if (previous && previous.user !== user) removePlainData(previous.user);
-    writeLogin({ user, token: client.token });
+    await this.#login.begin(start);
     await this.#connect();
   }
 
   /** replaceToken runs a call that replaces the token of the client, in all tabs. */
-  async replaceToken(call: () => Promise<unknown>) {
-    const { client, user } = this;
-    try {
-      await announceReplacement({ user, token: this.#token }, call);
-    } finally {
-      if (client === this.client && readLogin()?.token === this.#token) {
-        this.#token = client.token;
-        writeLogin({ user, token: this.#token });
-        if (this.state !== "open") this.reconnect();
-        this.notify();
-      }
-    }
+  replaceToken(call: () => Promise<unknown>): Promise<void> {
+    return this.#login.replaceToken(call);
   }
 
   /** logOut is described at the function {@link logout}. */
   async logOut() {
     if (!isBrowser) return;
-    const login = this.#usesLogins ? readLogin() : undefined;
+    const login = this.#login.read();
     const user = login?.user || this.user || this.#configuration.user || "";
 
     const ended = beginLogout(this.#configuration, login?.token, this.client?.pushToken);
@@ -322,7 +263,7 @@ class Session {
       if (persisted && this.state === "open") this.reconnect();
     });
     addEventListener("storage", ({ key }) => {
-      if (key === loginKey || key === null) this.#followLogin();
+      if (key === loginKey || key === null) this.#login.follow();
     });
     followTabs((message) => this.#followTab(message));
   }
@@ -335,25 +276,25 @@ class Session {
       return;
     }
 
-    if (this.#token && readLogin()) return this.#followLogin(); // which may be a newer login
+    if (this.hasOwnLogin && readLogin()) return this.#login.follow(); // which may be a newer login
     if (!user || user === this.user) this.#forget(user);
   }
 
   /** #catchUp looks for the changes that no event reports to a hidden page. */
   #catchUp() {
-    this.#followLogin();
+    this.#login.follow();
     if (this.state === "loggedOut" && this.error && !this.needsLogin) return this.reconnect();
     void this.#loadSettings();
     if (this.state !== "open" || this.client.token) return;
-    void this.#followUser(); // An open stream outlives the cookie with which it began.
+    void this.#userCheck.follow(); // An open stream outlives the cookie with which it began.
   }
 
   async #connect() {
     this.#close("starting");
     this.#closed = new AbortController();
     const { signal } = this.#closed;
-    const login = this.#usesLogins ? readLogin() : undefined;
-    this.#token = login?.token ?? "";
+    const login = this.#login.read();
+    this.#login.token = login?.token ?? "";
 
     resumeLogouts(this.#configuration);
 
@@ -370,7 +311,7 @@ class Session {
       const known = login?.user || this.#configuration.user;
       if (known) return this.#open(known, signal);
 
-      const user = await this.#identify(this.client, () => !signal.aborted);
+      const user = await this.#userCheck.identify(this.client, () => !signal.aborted);
       if (signal.aborted) return;
       if (!user) return this.#close("loggedOut");
 
@@ -383,110 +324,47 @@ class Session {
     }
   }
 
-  /** #identify asks whom the cookies or the token authenticate, if anybody. */
-  async #identify(client: Client, isWanted: () => boolean): Promise<string> {
-    while (isWanted()) {
-      try {
-        return (await client.accounts.getOwnAccount({})).account!.name;
-      } catch (err) {
-        if (reason(err) === "UNAUTHENTICATED") {
-          if (!this.settings) await this.#loadSettings();
-          if (this.#usesLogins && this.settings && !this.#hasHostAccounts) return "";
-        }
-        if (!retryable(err)) throw err;
-        await sleep(1000);
-      }
-    }
-    return "";
+  async #offersLogin(): Promise<boolean> {
+    if (!this.settings) await this.#loadSettings();
+    return this.#hasLoginForm;
   }
 
   #open(user: string, signal: AbortSignal) {
     const data = new UserData(user, signal);
-    const { storage, files, unlock: onStorageKey } = data;
     this.user = user;
-    this.storage = storage;
-    this.files = files;
+    this.storage = data.storage;
+    this.files = data.files;
 
-    const { upload, completeText } = this;
-    const mirror = new Mirror(this.client, { user, storage, onStorageKey, upload, completeText, collapsesRuns: true });
-    const limiter = new DrawLimiter(mirror, this.notify);
-    let cluster: string | undefined;
-    let isAccepted = false;
-    mirror.subscribe((event) => {
-      // A restore may have changed the settings.
-      if (cluster && cluster !== mirror.checkpoint?.cluster) void this.#loadSettings();
-      cluster = mirror.checkpoint?.cluster;
-      if (!isAccepted && mirror.state !== "loading" && mirror.state !== "ended") {
-        isAccepted = true;
-        this.#displaceOthers(data);
-      }
-
-      files.removeUnusedSoon();
-      if (mirror.state === "live") this.#failures = 0;
-
-      if (mirror.state === "ended" && !signal.aborted) this.#end(mirror.error);
-      else limiter.add(event);
-
-      if (event && !signal.aborted) for (const listener of this.onEvent) listener(event);
+    this.mirror = openMirror(this, data, signal, {
+      onRestore: () => void this.#loadSettings(), // which the restore may have changed
+      onLive: () => this.#recovery.reset(),
+      onEnd: (err) => this.#end(err),
     });
-    this.mirror = mirror;
     this.state = "open";
     this.notify();
-  }
-
-  /**
-   * #displaceOthers ends what earlier users have left in this browser. It must
-   * wait until a node has accepted the user. Otherwise an old tab, whose
-   * configuration names an earlier user, would displace the present one.
-   */
-  #displaceOthers(data: UserData) {
-    data.removeOthers();
-    void endPushOfOthers(this.user);
-    tellTabs({ user: this.user, isPresent: true });
   }
 
   /** #end handles the end of the mirror. */
   #end(err: unknown) {
     this.#close("loggedOut", err);
     if (reason(err) === "UNAUTHENTICATED") forgetKey();
-    if (!this.#token || !["UNAUTHENTICATED", "ACCOUNT_DISABLED"].includes(reason(err))) return;
-
-    const login = readLogin();
-    if (login?.token !== this.#token) return this.#followLogin();
-
-    const wait = timeToReplacement(login);
-    if (wait > 0) {
-      this.#close("starting");
-      const closed = this.#closed;
-      setTimeout(() => {
-        if (closed === this.#closed) this.reconnect();
-      }, wait);
-      return;
-    }
-
-    rescuePlainData(this.user);
-    void closePushNotifications(this.user);
-    this.#token = "";
-    writeLogin();
+    this.#login.handleRejection(err);
   }
 
-  /** #followLogin adopts what another tab has done to the stored login. */
-  #followLogin() {
-    if (!this.#usesLogins || !this.client) return;
-    const login = readLogin();
-    if ((login?.token ?? "") === this.#token) return;
-
-    // This tab may have written a draft since the other tab removed them. A
-    // logout, which also removes encrypted data, comes with a TabMessage.
-    if (this.#token && login?.user !== this.user) this.#forget(this.user, removePlainData);
-    if (login) this.reconnect();
+  /** #pause starts the session again after some milliseconds, unless something else does. */
+  #pause(ms: number) {
+    this.#close("starting");
+    const closed = this.#closed;
+    setTimeout(() => {
+      if (closed === this.#closed) this.reconnect();
+    }, ms);
   }
 
   /** #forget ends the session, and removes the data of a user, or of all. */
   #forget(user: string, removeData = removeAllData) {
     this.#close("loggedOut");
     removeData(user);
-    this.#token = "";
+    this.#login.token = "";
     writePopup();
 
     // The next element that enters must not log the same user in again.
@@ -508,27 +386,13 @@ class Session {
     this.state = state;
     this.error = error;
     this.notify();
-    if (this.#mayRecover && this.client) void this.#recover();
+    if (this.client) void this.#recovery.run(this.#watchClosings());
   }
 
-  /**
-   * #recover starts a failed session again. It first waits until a call
-   * succeeds, so that the notice of the failure does not flicker.
-   */
-  async #recover() {
+  /** #watchClosings returns a function that is true until the next call of #close. */
+  #watchClosings(): () => boolean {
     const closings = this.#closings;
-    const isNeeded = () => closings === this.#closings && this.#mayRecover;
-
-    // A failed session whose login has ended starts again, to say so.
-    const isRejected = (err: unknown) => !this.hasFailed || reason(err) !== "UNAUTHENTICATED";
-
-    while (isNeeded()) {
-      await sleep(retryDelay(++this.#failures));
-      if (!isNeeded() || document.hidden) continue;
-
-      const stillFails = await this.client.rooms.listRooms({ pageSize: 1 }).then(() => false, isRejected);
-      if (!stillFails && isNeeded()) this.reconnect();
-    }
+    return () => closings === this.#closings;
   }
 
   #loadSettings() {
@@ -541,7 +405,7 @@ class Session {
     this.notify();
 
     // The login is from another program that has had the same address.
-    if (this.#hasHostAccounts && this.#token) {
+    if (this.#hasHostAccounts && this.hasOwnLogin) {
       writeLogin();
       this.reconnect();
     }
