@@ -22,12 +22,35 @@ const layers = {
     "elements",
   ],
 };
-const lazyImport = "ui/core/lazy.ts imports ui/elements/extras.ts";
+
+const listModules = (dir) =>
+  readdirSync(dir, { recursive: true })
+    .filter((name) => name.endsWith(".ts"))
+    .map((name) => join(dir, name));
+
+/** listImports includes import() and the imports of types. */
+const listImports = (file) =>
+  [...readFileSync(file, "utf8").matchAll(/(?:from |import |import\(\s*)"(\.[^"]*)"/g)].map((match) =>
+    join(dirname(file), match[1]),
+  );
 
 for (const [root, folders] of Object.entries(layers)) {
   test(`${root} has only the listed folders`, () => {
     const found = readdirSync(root, { withFileTypes: true }).filter((entry) => entry.isDirectory());
     assert.deepEqual(found.map((entry) => entry.name).sort(), folders.toSorted());
+  });
+
+  test(`${root} has no cycle of imports`, () => {
+    const checked = new Set();
+    const visit = (file, importers) => {
+      const path = [...importers, file];
+      assert.ok(!importers.includes(file), path.slice(path.indexOf(file)).join(" imports "));
+      if (checked.has(file) || !file.startsWith(`${root}/`)) return;
+
+      checked.add(file);
+      for (const target of listImports(file)) visit(target, path);
+    };
+    for (const file of listModules(root)) visit(file, []);
   });
 
   for (const [i, folder] of folders.entries()) {
@@ -36,15 +59,11 @@ for (const [root, folders] of Object.entries(layers)) {
     if (root === "client") allowed.push("gen/");
 
     test(`${dir} imports only from the folders before it`, () => {
-      const files = readdirSync(dir, { recursive: true }).filter((name) => name.endsWith(".ts"));
-      const violations = files.flatMap((name) => {
-        const file = join(dir, name);
-        return [...readFileSync(file, "utf8").matchAll(/(?:from |import |import\()"(\.[^"]*)"/g)]
-          .map((match) => join(dirname(file), match[1]))
+      const violations = listModules(dir).flatMap((file) =>
+        listImports(file)
           .filter((target) => !allowed.some((prefix) => target.startsWith(prefix)))
-          .map((target) => `${file} imports ${target}`)
-          .filter((violation) => violation !== lazyImport);
-      });
+          .map((target) => `${file} imports ${target}`),
+      );
       assert.deepEqual(violations, []);
     });
   }

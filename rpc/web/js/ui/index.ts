@@ -8,6 +8,7 @@ import type { SectionDetail } from "./elements/chatadmin.ts";
 import type { TitleDetail } from "./elements/chatapp.ts";
 import type { MissingRoomDetail } from "./elements/chatroom.ts";
 import type { OpenDetail } from "./rooms/roomlist.ts";
+import "./elements/loadextras.ts";
 import "./elements/alerts.ts";
 
 export type { MessageRenderer, RoomRenderer } from "./message/addition.ts";

@@ -12,7 +12,7 @@ import {
 } from "chat-client";
 import { navigate } from "../core/element.ts";
 import { loaded } from "../core/errors.ts";
-import { loadExtras } from "../core/lazy.ts";
+import { loadExtras } from "../core/extras.ts";
 import { formatDayAndTime, t } from "../core/locale.ts";
 import { isPushOn } from "../core/push.ts";
 import { separator, type MenuItem, type MenuItems } from "../widgets/menu.ts";

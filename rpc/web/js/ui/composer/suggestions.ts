@@ -381,3 +381,9 @@ const selectMatches = (items: Suggestion[], word: string) => items.filter((s) =>
  * after a completion. Enter must then send the text, not choose a longer name.
  */
 const endsMention = (items: Suggestion[], word: string) => /\s$/.test(word) && items.some((s) => !rank(s, word));
+
+declare module "../core/extras.ts" {
+  interface Extras {
+    Suggestions: typeof Suggestions;
+  }
+}

@@ -2,7 +2,7 @@ import { html, LitElement, nothing, type CSSResult, type CSSResultOrNative, type
 import { keyed } from "lit/directives/keyed.js";
 import { isBrowser } from "./browser.ts";
 import { entryFromBehind, keepInput } from "./input.ts";
-import { loadExtras } from "./lazy.ts";
+import { loadExtras } from "./extras.ts";
 import { locale, setLanguage } from "./locale.ts";
 import { session } from "./session.ts";
 import { viewportStyles } from "./viewport.ts";

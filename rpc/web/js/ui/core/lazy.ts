@@ -31,8 +31,3 @@ export const optional = <M>(module: Promise<M>) =>
     module.then(resolve, () => resolve(undefined));
     setTimeout(resolve, patience);
   });
-
-/** Extras has the menus, the panels and the other small modules. */
-export type Extras = typeof import("../elements/extras.ts");
-
-export const loadExtras = (): Promise<Extras> => retry(import("../elements/extras.ts"));

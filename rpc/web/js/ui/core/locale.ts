@@ -2,13 +2,7 @@ import { retry } from "./lazy.ts";
 import { session } from "./session.ts";
 import type { admin } from "./strings/admin.ts";
 import { en } from "./strings/en.ts";
-
-/**
- * Text is an entry of a table of strings. It can have placeholders such as
- * {name}. If it depends on {count}, it has a form for each plural category of
- * its language; see Intl.PluralRules.
- */
-export type Text = string | (Partial<Record<Intl.LDMLPluralRule, string>> & { other: string });
+import type { Text } from "./strings/text.ts";
 
 /** Strings is the table of all texts of the elements. */
 export type Strings = Record<keyof typeof en | keyof typeof admin, Text>;

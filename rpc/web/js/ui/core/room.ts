@@ -3,7 +3,7 @@ import { html, nothing } from "lit";
 import { hostOf } from "./element.ts";
 import { icon } from "./icons.ts";
 import { t } from "./locale.ts";
-import { listNames, nameText, renderAvatar, renderFace, renderName } from "./person.ts";
+import { isGuest, listNames, nameText, renderAvatar, renderFace, renderName } from "./person.ts";
 import { session } from "./session.ts";
 
 export const isDirect = (room: Room) => room.kind === RoomKind.DIRECT;
@@ -109,6 +109,12 @@ export function may(room: Room, action: keyof typeof defaultRoles | "threadReply
     return room.rules?.threadReply ? room.role >= room.rules.threadReply : may(room, "send");
   return room.role >= (room.rules?.[action] || defaultRoles[action]);
 }
+
+/** mayStart reports whether the user can create rooms and direct rooms. */
+export const mayStart = () => session.usersStartConversations && !isGuest();
+
+/** mayInvite reports whether the user can invite others to a room. */
+export const mayInvite = (room: Room) => mayStart() && may(room, "invite");
 
 /** blockedPartner returns the partner if the user blocks them, or else "". */
 export const blockedPartner = (room: Room) => session.mirror.blocked.find((user) => user === partnerOf(room)) ?? "";

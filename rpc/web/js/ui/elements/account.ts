@@ -116,3 +116,9 @@ async function logOut(app: ChatApp) {
   await Promise.race([hook, sleep(hookTimeout)]);
   await session.logOut();
 }
+
+declare module "../core/extras.ts" {
+  interface Extras {
+    openAccountMenu: typeof openAccountMenu;
+  }
+}

@@ -5,7 +5,7 @@ import { isFollowed, timestampDate, type Event as ChatEvent, type Message, type 
 import { followPushSession, isTurnedOff, notifies } from "../account/notifications.ts";
 import type { Timeline } from "../conversation/timeline.ts";
 import { publicElements } from "../core/element.ts";
-import { loadExtras } from "../core/lazy.ts";
+import { loadExtras } from "../core/extras.ts";
 import { session } from "../core/session.ts";
 import { isOpen } from "../message/answer.ts";
 

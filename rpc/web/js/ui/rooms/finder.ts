@@ -11,9 +11,8 @@ import { t } from "../core/locale.ts";
 import { displayName, isGuest, isolate, renderAvatar, renderName } from "../core/person.ts";
 import { namePauseMs } from "../widgets/pages.ts";
 import { showProgress } from "../widgets/progress.ts";
-import { parentRoom, renderSign, renderTitle, title, uniqueName, withRoomName } from "../core/room.ts";
+import { mayStart, parentRoom, renderSign, renderTitle, title, uniqueName, withRoomName } from "../core/room.ts";
 import { OwnRooms } from "./archive.ts";
-import { mayStart } from "./roomlist.ts";
 import { showSearch } from "./search.ts";
 import { operation, session } from "../core/session.ts";
 

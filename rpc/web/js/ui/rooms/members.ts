@@ -21,8 +21,7 @@ import { openPanel } from "../widgets/panel.ts";
 import { isHostGuest, nameText, presenceState, shortName, watchPeople } from "../core/person.ts";
 import { showProgress } from "../widgets/progress.ts";
 import { blockItem, reportItem } from "../account/privacy.ts";
-import { hasRoomList, isDirect } from "../core/room.ts";
-import { mayInvite, mayStart } from "./roomlist.ts";
+import { hasRoomList, isDirect, mayInvite, mayStart } from "../core/room.ts";
 import { operation, session } from "../core/session.ts";
 
 const { UNSPECIFIED, BANNED, NONE, INVITED, READER, MEMBER, MODERATOR, OWNER } = MemberRole;

@@ -18,7 +18,7 @@ import { summarize } from "../message/message.ts";
 import { declineInvitation, renderWaiting } from "../widgets/notice.ts";
 import { isGuest, isolate, listNames, nameText, presenceState, previewName, watchPeople } from "../core/person.ts";
 import { showProgress } from "../widgets/progress.ts";
-import { isDirect, may, parentRoom, partnerOf, renderSign, renderTitle, title } from "../core/room.ts";
+import { isDirect, mayStart, parentRoom, partnerOf, renderSign, renderTitle, title } from "../core/room.ts";
 import { operation, session } from "../core/session.ts";
 import { previewDraft, renderUnsent } from "./unsent.ts";
 
@@ -53,12 +53,6 @@ export function fireOpen(from: Element, { key, seq, isBack }: Place, replace = !
   from.dispatchEvent(new CustomEvent("chat-open", { detail, bubbles: true, composed: true }));
   return detail.room;
 }
-
-/** mayStart reports whether the user can create rooms and direct rooms. */
-export const mayStart = () => session.usersStartConversations && !isGuest();
-
-/** mayInvite reports whether the user can invite others to a room. */
-export const mayInvite = (room: Room) => mayStart() && may(room, "invite");
 
 /** RoomList shows the conversations of the user, and a field to find more. */
 export class RoomList extends ChatElement {

@@ -3,7 +3,7 @@ import { css, html, nothing, render } from "lit";
 import { adopt, frameOf } from "../core/element.ts";
 import { explain, loaded } from "../core/errors.ts";
 import { icon } from "../core/icons.ts";
-import { loadExtras, type Extras } from "../core/lazy.ts";
+import { loadExtras, type Extras } from "../core/extras.ts";
 import { t } from "../core/locale.ts";
 import { operation, session } from "../core/session.ts";
 

@@ -1,5 +1,5 @@
 /**
- * en has all texts of the elements in English. The type Text of locale.ts
+ * en has all texts of the elements in English. The type Text of text.ts
  * describes the placeholders and the plural forms.
  */
 export const en = {

@@ -1,4 +1,4 @@
-import type { Text } from "../locale.ts";
+import type { Text } from "./text.ts";
 
 // The texts in Spanish, in the order of en.ts.
 export default {
