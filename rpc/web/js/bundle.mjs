@@ -45,9 +45,7 @@ const ui = await build({
   plugins: [
     { name: "schemas", setup: decodeSchemas },
     { name: "chunks", setup: keepFirstLoadTogether },
-    { name: "templates", setup: minifyTemplates },
-    { name: "descriptor", setup: trimDescriptor },
-    { name: "marked", setup: keepOnlyLexer },
+    { name: "styles", setup: minifyStyles },
   ],
 });
 
@@ -82,29 +80,6 @@ function decodeSchemas(b) {
 }
 
 /**
- * Protobuf decodes each schema with a copy of descriptor.proto. trimDescriptor
- * empties the messages that a schema in proto3 does not need, whose fields then
- * count as unknown. It also lets esbuild drop the enums that nothing uses.
- */
-function trimDescriptor(b) {
-  const unneeded = /^(FileOptions|ExtensionRangeOptions|UninterpretedOption|FeatureSet\w*|\w+CodeInfo)$/;
-  const trim = (json) => {
-    const file = JSON.parse(json);
-    const messageType = file.messageType.map((m) => (unneeded.test(m.name) ? { name: m.name } : m));
-    return JSON.stringify({ ...file, messageType });
-  };
-
-  b.onLoad({ filter: /descriptor_pb\.js$/ }, ({ path }) => ({
-    contents: readFileSync(path, "utf8")
-      .replace(/(?<= boot\()\{.*\}/, trim)
-      .replace(
-        /^export var (\w+);\n(\(function .*?\n)\}\).*?;$/gms,
-        "export var $1 = /*@__PURE__*/ $2return $1})({});",
-      ),
-  }));
-}
-
-/**
  * esbuild makes a chunk for each combination of lazy modules that share code,
  * which would cut the first load into dozens of files. keepFirstLoadTogether
  * leads each import() through a module that also imports the main module. All
@@ -125,12 +100,11 @@ function keepFirstLoadTogether(b) {
 }
 
 /**
- * To esbuild, the styles and the HTML of the elements are strings, which it
- * leaves alone. minifyTemplates removes the comments of the styles and the spaces
- * beside their punctuation. It keeps quoted texts, and a space after "}", which
- * may end a placeholder. The HTML loses its indentation, and keeps its line breaks.
+ * To esbuild, the styles of the elements are strings, which it leaves alone.
+ * minifyStyles removes their comments and the spaces beside their punctuation.
+ * It keeps quoted texts, and a space after "}", which may end a placeholder.
  */
-function minifyTemplates(b) {
+function minifyStyles(b) {
   const minify = (styles) =>
     styles
       .replace(/\/\*.*?\*\//gs, "")
@@ -138,27 +112,9 @@ function minifyTemplates(b) {
       .replace(/\n\s*/g, " ");
 
   b.onLoad({ namespace: "file", filter: /\.ts$/ }, ({ path }) => ({
-    contents: readFileSync(path, "utf8")
-      .replace(/(?<=\bcss`)[^`]*/g, minify)
-      .replace(/^ +/gm, ""),
+    contents: readFileSync(path, "utf8").replace(/(?<=\bcss`)[^`]*/g, minify),
     loader: "ts",
   }));
-}
-
-/**
- * The components use only the lexer of marked. But its module ends by creating
- * a default instance, so esbuild would also keep the parser and the renderer.
- * keepOnlyLexer removes that end.
- */
-function keepOnlyLexer(b) {
-  b.onLoad({ filter: /marked\.esm\.js$/ }, ({ path }) => {
-    const parts = /^(.*\};)var [\w$]+=new [\w$]+;.*export\{(.*?)\}/s.exec(readFileSync(path, "utf8"));
-    if (!parts) throw new Error("the end of marked has changed; adapt keepOnlyLexer in bundle.mjs");
-
-    const [, definitions, exports] = parts;
-    const used = exports.split(",").filter((name) => / as (Lexer|Tokenizer)$/.test(name));
-    return { contents: `${definitions}export{${used}};` };
-  });
 }
 
 /** listFirstLoad returns the main module and the chunks that it needs. */
