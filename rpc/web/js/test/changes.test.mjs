@@ -327,6 +327,20 @@ test("a message that the previous release has stored is sent once", async (t) =>
   assert.deepEqual(cluster.texts(), ["first", "old"]);
 });
 
+test("a message from before the storage had its key outlasts the page", async (t) => {
+  const { cluster, device } = start(t);
+  const storage = { getItem: () => null, setItem() {} };
+  const { outbox } = device.openTab(storage);
+  outbox.send(roomId, { text: "early" });
+  Object.assign(storage, device.storage);
+  outbox.enterCluster("c");
+  device.quit();
+
+  device.openTab();
+  await device.connect(t);
+  assert.deepEqual(cluster.texts(), ["first", "early"]);
+});
+
 test("changes are sent although the storage is full, forbidden or corrupt", async (t) => {
   const { cluster, device } = start(t);
   const fail = () => assert.fail("no storage");

@@ -234,6 +234,9 @@ export class Outbox {
       this.#messages.set(key, this.#getOthers(key, m.request));
       this.#add(m);
     }
+
+    // A storage accepts nothing until it has its key.
+    if (!this.#isSaved) this.#store();
   }
 
   /**
