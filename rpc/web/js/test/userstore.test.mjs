@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { beforeEach, test } from "node:test";
 import { decryptBlob, encryptBlob } from "../ui/core/cipher.ts";
-import { removeAbandonedTexts, removeTexts } from "../ui/core/texts.ts";
+import { removeAbandonedTexts, removeOldPlainTexts, removeTexts } from "../ui/core/texts.ts";
 import { UserStore } from "../ui/core/userstore.ts";
 
 const key = new Uint8Array(32).fill(1);
@@ -114,6 +114,20 @@ test("the texts of a user who stays away are removed after 30 days", (t) => {
     assert.equal(Object.keys(localStorage).length, want);
   }
   assert.deepEqual(open(key).keys(), ["outbox"]);
+});
+
+test("the plain texts of other users are removed after 30 days", (t) => {
+  t.mock.timers.enable({ apis: ["Date"], now: 1_800_000_000_000 });
+  const entry = (days) => ({ time: Date.now() - days * 86_400_000 });
+  const kept = { "draft a": entry(30), "mixed outbox": [entry(31), entry(1)], journal: { changes: [] } };
+  const old = { "draft b": entry(31), outbox: [entry(31)] };
+  for (const [name, value] of Object.entries({ ...kept, ...old })) {
+    for (const user of ["ann", "ben"]) open(undefined, undefined, user).setItem(name, JSON.stringify(value));
+  }
+
+  removeOldPlainTexts("ben");
+  assert.deepEqual(open().keys(), Object.keys(kept));
+  assert.equal(open(undefined, undefined, "ben").keys().length, 5);
 });
 
 test("a file of any size returns whole, and only with its secret", async () => {

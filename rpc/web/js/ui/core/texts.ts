@@ -19,7 +19,7 @@ export interface Texts extends Pick<Storage, "getItem" | "setItem" | "removeItem
   keys(): string[];
 }
 
-/** The days after their last change for which texts wait for their key. */
+/** The days after their last change for which texts wait for their user. */
 const maxIdleDays = 30;
 
 const today = () => Math.floor(Date.now() / 86_400_000);
@@ -107,6 +107,22 @@ export function removeTexts(user: string) {
   for (const owner of user ? [user] : usersWithTexts()) {
     const items = itemsAt(prefixOf(owner));
     for (const key of items.keys()) items.removeItem(key);
+  }
+}
+
+/**
+ * removeOldPlainTexts removes the old plain drafts and outboxes of other users.
+ * Only a login of their user could encrypt them, and it may never come.
+ */
+export function removeOldPlainTexts(presentUser: string) {
+  const isOld = ({ time }: { time: number }) => Date.now() - time > maxIdleDays * 86_400_000;
+  for (const user of usersWithTexts()) {
+    if (user === presentUser) continue;
+
+    const texts = plainTexts(user);
+    for (const key of texts.keys()) {
+      if (attempt(() => [JSON.parse(texts.getItem(key)!)].flat().every(isOld))) texts.removeItem(key);
+    }
   }
 }
 

@@ -2,7 +2,7 @@
 // changes when a session begins and ends. Encrypted data waits for the next login.
 // Plain data is from a cluster without storage keys, and stays as briefly as it can.
 import { forgetFiles, LocalFiles, removePlainFiles } from "./localfiles.ts";
-import { plainTexts, removeAbandonedTexts, removeTexts, takePlainTexts } from "./texts.ts";
+import { plainTexts, removeAbandonedTexts, removeOldPlainTexts, removeTexts, takePlainTexts } from "./texts.ts";
 import { UserStore } from "./userstore.ts";
 
 /** The plain texts of a login that has ended without a logout. */
@@ -43,9 +43,10 @@ export class UserData {
     this.files.unlock();
   };
 
-  /** removeOthers removes what earlier users have left, unless it is encrypted and recent. */
+  /** removeOthers removes the old texts and the plain files that earlier users have left. */
   removeOthers() {
     removeAbandonedTexts(this.storage.key);
+    removeOldPlainTexts(this.#user);
     void this.files.removeOthers();
   }
 }
