@@ -1,6 +1,7 @@
 import { Operation, type Account, type Client } from "chat-client";
 import { css, html, nothing } from "lit";
 import { ask } from "../widgets/dialog.ts";
+import { showProgress } from "../widgets/progress.ts";
 import { ChatElement, define } from "../core/element.ts";
 import { explain } from "../core/errors.ts";
 import { icon } from "../core/icons.ts";
@@ -133,15 +134,14 @@ class Login extends ChatElement {
 
     this.isBusy = true;
     this.error = "";
-    try {
-      await logIn(async (client) => {
-        if (isNew) await new Operation(client).accounts.register({ name, password });
-        this.isNew = false; // if the login fails, the account exists anyway
-        return client.login(name, password);
-      });
-    } catch (err) {
+    const loggingIn = logIn(async (client) => {
+      if (isNew) await new Operation(client).accounts.register({ name, password });
+      this.isNew = false; // if the login fails, the account exists anyway
+      return client.login(name, password);
+    }).catch((err) => {
       this.error = explain(err);
-    }
+    });
+    await showProgress(this, loggingIn);
     this.isBusy = false;
   }
 
