@@ -13,8 +13,8 @@ export interface MirrorOptions {
   recent?: number;
 
   /**
-   * The number of rooms that the mirror loads at the start, and with each call
-   * of Mirror.loadRooms. The default is 50, and the maximum 500.
+   * The number of rooms that the mirror loads at the start, and at least with each
+   * call of Mirror.loadRooms. The default is 50, and the maximum 500.
    */
   rooms?: number;
 

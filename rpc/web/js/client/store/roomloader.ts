@@ -19,6 +19,12 @@ import type { Pacer } from "./pacer.ts";
 import type { RoomStore } from "./roomstore.ts";
 import { reloadDelay, type TaskQueue } from "./tasks.ts";
 
+/**
+ * Later pages grow to this number of rooms, so that a long list needs few calls.
+ * A larger page would delay the events and the reads that wait for it.
+ */
+const maxGrownPage = 200;
+
 interface RoomLoaderOptions {
   messages: MessageLoader;
   memberMarkers: MemberMarkers;
@@ -155,7 +161,8 @@ export class RoomLoader {
   loadNextPage(): Promise<void> {
     return this.#tasks.run(async () => {
       if (!this.#nextPage) return;
-      const page = await this.#client.rooms.listRooms({ pageSize: this.#pageSize, pageToken: this.#nextPage });
+      const pageSize = Math.max(this.#pageSize, Math.min(this.#store.rooms.length, maxGrownPage));
+      const page = await this.#client.rooms.listRooms({ pageSize, pageToken: this.#nextPage });
 
       this.#nextPage = page.nextPageToken;
       for (const room of page.rooms) if (!this.#store.get(room.id)) this.setRoom(room, true);
