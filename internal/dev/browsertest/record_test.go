@@ -55,6 +55,35 @@ func TestRecord(t *testing.T) {
 	})
 }
 
+// TestRecord_Limits: the page promises no deletion, which a legal hold would
+// prevent. It explains the limit of versions in the user's language.
+func TestRecord_Limits(t *testing.T) {
+	pages.enter(t)
+	s := sharedSite(t)
+	ann := s.newUser("ann")
+	room := s.newRoom(ann)
+	seq := ann.send(room, "first")
+
+	tab := ann.openRoom(room)
+	tab.run(`await chat.rooms.updateRoom({ roomId: %q, rules: { retention: { seconds: 172800n } } })`, room.ID)
+	tab.click("button.title", "")
+	tab.sees("chat-details .kind", "Messages are deleted after 2 days")
+	must.Get(s.node.Admin().SetRecordKeeping(t.Context(),
+		&adminpb.SetRecordKeepingRequest{RoomId: room.ID, KeepVersions: new(true)}))
+	tab.sees("chat-details .kind", "Messages are kept for at least 2 days")
+	tab.press("Escape")
+
+	tab.run(`for (let i = 1; i <= 100; i++) await chat.messages.updateMessage({ roomId: %q, seq: %dn, text: "version " + i })`,
+		room.ID, seq)
+	tab.openMenu("version 100", "Edit")
+	tab.sees(".subject", "Edit message")
+	tab.run(`document.documentElement.lang = "de"`)
+	tab.sees(".subject", "Nachricht bearbeiten")
+	tab.fill(composerField, "one more")
+	tab.sees("chat-composer", "Senden Sie eine neue Nachricht")
+	tab.hasTyped("one more")
+}
+
 // testLegalHold sets a hold on the page for operators, and ends it.
 func (a adminTest) testLegalHold() {
 	toggleHold := func() {

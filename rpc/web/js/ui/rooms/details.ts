@@ -138,7 +138,9 @@ class Details extends ChatElement {
     }));
 
     const retention = retentionOf(room.rules?.retention, this.#settings);
-    const expiry = retention < Infinity && t("detailsRetention", { duration: formatDuration(retention) });
+    // A record may be on a legal hold, which members do not see.
+    const expiryText = room.keepsVersions ? "detailsRecordRetention" : "detailsRetention";
+    const expiry = retention < Infinity && t(expiryText, { duration: formatDuration(retention) });
 
     return html`<header>
         ${renderSign(room)}

@@ -234,6 +234,7 @@ export default {
   discardChanges: "تجاهل التغييرات",
   discardEdit: "هل تريد تجاهل التغييرات على رسالتك؟",
   editedElsewhere: "عُدّلت هذه الرسالة من مكان آخر في هذه الأثناء. احفظ مرة أخرى لاستبدال تلك النسخة.",
+  editLimit: "لا يمكن تعديل هذه الرسالة مرة أخرى. أرسل رسالة جديدة.",
   editMessage: "تعديل الرسالة",
   recordNotice: "يُحفظ سجل لهذه المحادثة، يشمل الرسائل المعدّلة والمحذوفة.",
   recordOfEdit: "تبقى النسخة السابقة في السجل",
@@ -418,6 +419,7 @@ export default {
   // Panels: details of a room
   detailsTitle: "التفاصيل",
   detailsRetention: "تُحذف الرسائل بعد {duration}",
+  detailsRecordRetention: "تُحفظ الرسائل لمدة لا تقل عن {duration}",
   kindPrivate: "غرفة خاصة",
   kindPublic: "غرفة عامة",
   kindPublicNamed: "غرفة عامة · {name}",

@@ -188,6 +188,7 @@ export default {
   discardEdit: "Änderungen an Ihrer Nachricht verwerfen?",
   editedElsewhere:
     "Diese Nachricht wurde inzwischen an anderer Stelle bearbeitet. Speichern Sie erneut, um jene Fassung zu ersetzen.",
+  editLimit: "Diese Nachricht lässt sich nicht mehr bearbeiten. Senden Sie eine neue Nachricht.",
   editMessage: "Nachricht bearbeiten",
   recordNotice: "Diese Unterhaltung wird protokolliert, auch bearbeitete und gelöschte Nachrichten.",
   recordOfEdit: "Die frühere Fassung bleibt im Protokoll",
@@ -342,6 +343,7 @@ export default {
   // Panels: details of a room
   detailsTitle: "Details",
   detailsRetention: "Nachrichten werden gelöscht nach: {duration}",
+  detailsRecordRetention: "Nachrichten werden mindestens aufbewahrt für: {duration}",
   kindPrivate: "Privater Raum",
   kindPublic: "Öffentlicher Raum",
   kindPublicNamed: "Öffentlicher Raum · {name}",

@@ -186,6 +186,7 @@ export const en = {
   discardChanges: "Discard changes",
   discardEdit: "Discard the changes to your message?",
   editedElsewhere: "This message was edited somewhere else. Save again to replace that version.",
+  editLimit: "This message cannot be edited again. Send a new one.",
   editMessage: "Edit message",
   recordNotice: "This conversation is on record, including edited and deleted messages.",
   recordOfEdit: "The earlier version stays on record",
@@ -338,6 +339,7 @@ export const en = {
   // Panels: details of a room
   detailsTitle: "Details",
   detailsRetention: "Messages are deleted after {duration}",
+  detailsRecordRetention: "Messages are kept for at least {duration}",
   kindPrivate: "Private room",
   kindPublic: "Public room",
   kindPublicNamed: "Public room · {name}",

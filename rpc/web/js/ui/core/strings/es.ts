@@ -189,6 +189,7 @@ export default {
   discardChanges: "Descartar cambios",
   discardEdit: "¿Descartar los cambios en tu mensaje?",
   editedElsewhere: "Este mensaje se editó en otro lugar mientras tanto. Guarda de nuevo para reemplazar esa versión.",
+  editLimit: "Este mensaje ya no se puede editar. Envía uno nuevo.",
   editMessage: "Editar mensaje",
   recordNotice: "Esta conversación queda registrada, incluidos los mensajes editados y eliminados.",
   recordOfEdit: "La versión anterior queda registrada",
@@ -353,6 +354,7 @@ export default {
   // Panels: details of a room
   detailsTitle: "Detalles",
   detailsRetention: "Los mensajes se eliminan después de {duration}",
+  detailsRecordRetention: "Los mensajes se conservan al menos {duration}",
   kindPrivate: "Sala privada",
   kindPublic: "Sala pública",
   kindPublicNamed: "Sala pública · {name}",

@@ -193,6 +193,7 @@ export default {
   discardChanges: "Abandonner les modifications",
   discardEdit: "Abandonner les modifications de votre message ?",
   editedElsewhere: "Ce message a été modifié ailleurs entre-temps. Enregistrez à nouveau pour remplacer cette version.",
+  editLimit: "Ce message ne peut plus être modifié. Envoyez-en un nouveau.",
   editMessage: "Modifier le message",
   recordNotice: "Cette conversation est consignée, y compris les messages modifiés et supprimés.",
   recordOfEdit: "La version précédente reste consignée",
@@ -357,6 +358,7 @@ export default {
   // Panels: details of a room
   detailsTitle: "Détails",
   detailsRetention: "Les messages sont supprimés après {duration}",
+  detailsRecordRetention: "Les messages sont conservés au moins {duration}",
   kindPrivate: "Salon privé",
   kindPublic: "Salon public",
   kindPublicNamed: "Salon public · {name}",

@@ -185,6 +185,7 @@ export default {
   discardChanges: "変更を破棄",
   discardEdit: "メッセージの変更を破棄しますか？",
   editedElsewhere: "このメッセージは別の場所で編集されました。もう一度保存すると、その内容を上書きします。",
+  editLimit: "このメッセージはこれ以上編集できません。新しいメッセージを送信してください。",
   editMessage: "メッセージを編集",
   recordNotice: "この会話は、編集・削除されたメッセージも含めて記録されます。",
   recordOfEdit: "編集前の内容は記録に残ります",
@@ -336,6 +337,7 @@ export default {
   // Panels: details of a room
   detailsTitle: "詳細",
   detailsRetention: "メッセージは{duration}後に削除されます",
+  detailsRecordRetention: "メッセージは少なくとも{duration}保存されます",
   kindPrivate: "非公開ルーム",
   kindPublic: "公開ルーム",
   kindPublicNamed: "公開ルーム · {name}",

@@ -189,6 +189,7 @@ export default {
   discardChanges: "Descartar alterações",
   discardEdit: "Descartar as alterações na sua mensagem?",
   editedElsewhere: "Esta mensagem foi editada em outro lugar. Salve novamente para substituir essa versão.",
+  editLimit: "Esta mensagem não pode mais ser editada. Envie uma nova.",
   editMessage: "Editar mensagem",
   recordNotice: "Esta conversa fica registrada, incluindo as mensagens editadas e excluídas.",
   recordOfEdit: "A versão anterior fica registrada",
@@ -353,6 +354,7 @@ export default {
   // Panels: details of a room
   detailsTitle: "Detalhes",
   detailsRetention: "As mensagens são excluídas após {duration}",
+  detailsRecordRetention: "As mensagens são mantidas por pelo menos {duration}",
   kindPrivate: "Sala privada",
   kindPublic: "Sala pública",
   kindPublicNamed: "Sala pública · {name}",

@@ -185,6 +185,7 @@ export default {
   discardChanges: "放弃修改",
   discardEdit: "要放弃对消息的修改吗？",
   editedElsewhere: "此消息已在别处被编辑。再次保存将覆盖该版本。",
+  editLimit: "此消息无法再编辑，请发送新消息。",
   editMessage: "编辑消息",
   recordNotice: "此对话会留存记录，包括已编辑和已删除的消息。",
   recordOfEdit: "编辑前的版本仍会留存",
@@ -333,6 +334,7 @@ export default {
   // Panels: details of a room
   detailsTitle: "详情",
   detailsRetention: "消息将在{duration}后删除",
+  detailsRecordRetention: "消息至少保留{duration}",
   kindPrivate: "私密聊天室",
   kindPublic: "公开聊天室",
   kindPublicNamed: "公开聊天室 · {name}",
