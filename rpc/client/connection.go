@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"slices"
@@ -11,6 +12,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/connectivity"
 
+	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/rpc/internal/retry"
 )
 
@@ -54,6 +56,7 @@ type connection struct {
 	lastFailure  failure     // the latest of these failures
 	hasServed    bool        // a call has succeeded since lastFailure
 	sendStream   *sendStream // nil before the first send
+	sendsAtDrain *sendStream // sendStream when a node has last said that it drains
 }
 
 // failure describes the end of a call that a connection has not served.
@@ -177,9 +180,32 @@ func (l *endpointList) leaveIfUselessLocked(ep *endpoint) {
 		conn.failingSince = time.Time{}
 	case ep.isNode && (!conn.lastFailure.timedOut || conn.silence() < time.Since(conn.failingSince)):
 		// The connection works, and a new one would reach the same node.
+	case conn.sendsOutliveDrainLocked():
 	case ep.allowReplacementLocked():
 		l.retireLocked(&ep.conn)
 	}
+}
+
+// noteDrain records that a node has rejected a call on a connection because it
+// drains, if err says so.
+func (l *endpointList) noteDrain(conn *connection, err error) {
+	if !errors.Is(err, chaterr.ErrDraining) {
+		return
+	}
+
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	conn.sendsAtDrain = conn.sendStream
+}
+
+// sendsOutliveDrainLocked reports whether the send stream still works although
+// a node drains. Such a node ends all its streams, so the connection leads to a
+// proxy that picks a node for each call. A new connection would gain nothing,
+// and would cost the stream. The proxy may pass the next stream to the stopped
+// node, and haproxy then holds it for three seconds unless it may redispatch.
+func (c *connection) sendsOutliveDrainLocked() bool {
+	s := c.sendsAtDrain
+	return s != nil && s.acceptsSends() && c.silence() < retry.MinTimeout
 }
 
 // reconnectLocked begins to replace an open connection that has become useless,

@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/base/wait"
 	"example.com/chat/rpc/chatpb"
 )
 
@@ -133,6 +134,60 @@ func TestProxy_SharedAddress(t *testing.T) {
 				if err != nil || d > 8*time.Second {
 					t.Errorf("sent after %v: %v", d, err)
 				}
+			})
+		})
+	}
+}
+
+// A proxy that picks a node for each call may have given the sends and the
+// subscription to different nodes. If that of the subscription stops, the sends
+// keep their stream, even while the proxy holds new calls. If both have had the
+// same node, the proxy may pick one for each connection, so that is replaced.
+func TestProxy_DrainKeepsWorkingSendStream(t *testing.T) {
+	for name, isSameNode := range map[string]bool{"two nodes": false, "one node": true} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := newFakeCluster(t)
+				first := c.startNode("n1:1")
+				second := c.startNode("n2:1")
+				drain := make(chan struct{})
+				first.send = func(context.Context, *chatpb.SendRequest) (*chatpb.SendResponse, error) {
+					if isSameNode && wait.IsClosed(drain) {
+						return nil, wireError(chaterr.ErrDraining)
+					}
+					return &chatpb.SendResponse{Receipt: &chatpb.Receipt{Seq: 1}}, nil
+				}
+				first.subscribe = func(times int, r *chatpb.SubscribeRequest, s subscribeServer) error {
+					switch {
+					case times == 1:
+						_ = s.Send(messageFrame(1, 0)) // Subscribe would fail
+						<-drain
+						return wireError(chaterr.ErrDraining)
+					case isSameNode:
+						return wireError(chaterr.ErrDraining)
+					case times == 2:
+						return waitDone(s.Context())
+					default:
+						return sendFrames(nil, messageFrame(1, 1))(times, r, s)
+					}
+				}
+				second.subscribe = sendFrames(nil, messageFrame(1, 1))
+
+				var dials atomic.Int32
+				cl := dialThrough(t, c.balance(&dials, first, second))
+				s, err := cl.Subscribe(t.Context(), SubscribeOptions{})
+				assert.NoError(t, err)
+				for i := range 50 {
+					if i == 20 {
+						close(drain)
+					}
+					_, err := cl.Send(t.Context(), ToUser("bob"), Draft{Text: "hello"})
+					assert.NoError(t, err)
+					time.Sleep(200 * time.Millisecond)
+				}
+
+				receiveSeqs(t, s, 1)
+				assert.Equal(t, isSameNode, dials.Load() > 1, "whether the connection was replaced")
 			})
 		})
 	}
