@@ -92,19 +92,24 @@ func messageID(place string, seq uint64) string { return place + ":" + strconv.F
 // findMessage returns the room and the number of the message with an ID such as
 // bob:5. In the open conversation, the number alone is enough.
 func (s *session) findMessage(ctx context.Context, id string) (roomID string, seq uint64, err error) {
+	return s.newFinder().findMessage(ctx, id)
+}
+
+// findMessage is [session.findMessage].
+func (f *finder) findMessage(ctx context.Context, id string) (roomID string, seq uint64, err error) {
 	i := strings.LastIndexByte(id, ':')
 	if seq, err = strconv.ParseUint(id[i+1:], 10, 64); err != nil || i == 0 || seq == 0 {
 		return "", 0, usagef("%q is not the ID of a message; /messages shows IDs such as bob:5", id)
 	}
 
 	if isOnlyNumber := i < 0; isOnlyNumber {
-		if open := s.open.Load(); open != nil {
+		if open := f.open.Load(); open != nil {
 			return open.room.ID, seq, nil
 		}
 		return "", 0, usagef("%q is only a number; open its conversation first, or write an ID such as bob:%d", id, seq)
 	}
 
-	r, err := s.findConversation(ctx, id[:i])
+	r, err := f.findConversation(ctx, id[:i])
 	return r.ID, seq, err
 }
 
@@ -221,22 +226,27 @@ func replyToMessage(ctx context.Context, s *session, in arguments) error {
 }
 
 func markRead(ctx context.Context, s *session, in arguments) error {
-	return s.forEachRoom(ctx, in.args, "read", func(ctx context.Context, room string, seqs ...uint64) error {
+	return s.newFinder().forEachRoom(ctx, in.args, "read", func(ctx context.Context, room string, seqs ...uint64) error {
 		return s.client.MarkRead(ctx, room, slices.Max(seqs))
 	})
 }
 
 func hideMessages(ctx context.Context, s *session, in arguments) error {
-	return s.forEachRoom(ctx, in.args, "hidden for you only", s.client.Hide)
+	return s.newFinder().hide(ctx, in.args)
+}
+
+func (f *finder) hide(ctx context.Context, ids []string) error {
+	return f.forEachRoom(ctx, ids, "hidden for you only", f.client.Hide)
 }
 
 // deleteMessages deletes the user's own messages for everybody. Received
 // messages are only hidden, unless the line has the flag --everybody. Otherwise
 // moderators who clean up their view would delete the messages of others.
 func deleteMessages(ctx context.Context, s *session, in arguments) error {
+	f := s.newFinder()
 	var toDelete, toHide []string
 	for _, id := range in.args {
-		room, seq, err := s.findMessage(ctx, id)
+		room, seq, err := f.findMessage(ctx, id)
 		if err != nil {
 			return err
 		}
@@ -250,22 +260,22 @@ func deleteMessages(ctx context.Context, s *session, in arguments) error {
 		}
 	}
 
-	if err := s.forEachRoom(ctx, toDelete, "deleted for everybody", s.client.Delete); err != nil {
+	if err := f.forEachRoom(ctx, toDelete, "deleted for everybody", s.client.Delete); err != nil {
 		return err
 	}
-	return hideMessages(ctx, s, arguments{args: toHide})
+	return f.hide(ctx, toHide)
 }
 
 // forEachRoom groups the messages with the given IDs by room, and calls do once
 // for each room. It resolves all IDs first, so that a wrong ID changes nothing.
 // At the end it prints the text done, whose first word is also the key in JSON.
-func (s *session) forEachRoom(
+func (f *finder) forEachRoom(
 	ctx context.Context, ids []string, done string, do func(context.Context, string, ...uint64) error,
 ) error {
 	var rooms []string
 	seqs := map[string][]uint64{}
 	for _, id := range ids {
-		room, seq, err := s.findMessage(ctx, id)
+		room, seq, err := f.findMessage(ctx, id)
 		if err != nil {
 			return err
 		}
@@ -283,7 +293,7 @@ func (s *session) forEachRoom(
 
 	if len(ids) > 0 {
 		key, _ := cutWord(done)
-		s.out.print(map[string]any{key: ids}, "%s: %s", done, strings.Join(ids, " "))
+		f.out.print(map[string]any{key: ids}, "%s: %s", done, strings.Join(ids, " "))
 	}
 	return nil
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -99,7 +98,24 @@ func toWord(text string) string {
 // an ID is an ID, and any other name must fit exactly one conversation, archived
 // or not. others are rooms with this name that the user has not joined.
 func (s *session) findConversation(ctx context.Context, name string, others ...client.Room) (client.Room, error) {
-	matches, err := s.listMatches(ctx, name)
+	return s.newFinder().findConversation(ctx, name, others...)
+}
+
+// finder resolves the names in one command, and reads the rooms of the user only
+// once for all of them. The next command needs a new finder, because others can
+// rename a room at any time.
+type finder struct {
+	*session
+	rooms    []client.Room
+	hasRooms bool
+	hasPeers bool // the directory has read the peers of rooms again
+}
+
+func (s *session) newFinder() *finder { return &finder{session: s} }
+
+// findConversation is [session.findConversation].
+func (f *finder) findConversation(ctx context.Context, name string, others ...client.Room) (client.Room, error) {
+	matches, err := f.listMatches(ctx, name)
 	matches = append(matches, others...)
 
 	switch {
@@ -108,7 +124,7 @@ func (s *session) findConversation(ctx context.Context, name string, others ...c
 	case len(matches) == 1:
 		return matches[0], nil
 	case len(matches) > 1:
-		return client.Room{}, usagef("%s is ambiguous; use %s", name, s.out.describeMatches(matches))
+		return client.Room{}, usagef("%s is ambiguous; use %s", name, f.out.describeMatches(matches))
 	case !strings.HasPrefix(name, roomMark):
 		return client.Room{}, client.ErrNoSuchRoom
 	case threadPattern.MatchString(name):
@@ -119,12 +135,12 @@ func (s *session) findConversation(ctx context.Context, name string, others ...c
 }
 
 // listMatches returns all conversations of this user that a name fits.
-func (s *session) listMatches(ctx context.Context, name string) (matches []client.Room, err error) {
+func (f *finder) listMatches(ctx context.Context, name string) (matches []client.Room, err error) {
 	if id := idPattern.FindStringSubmatch(name); id == nil {
-		matches, err = s.listRoomsNamed(ctx, name)
+		matches, err = f.listRoomsNamed(ctx, name)
 	} else if id[3] == "" {
-		r, err := s.client.Room(ctx, id[2])
-		return []client.Room{s.nameThread(ctx, r)}, err
+		r, err := f.client.Room(ctx, id[2])
+		return []client.Room{f.nameThread(ctx, r)}, err
 	}
 
 	root := threadPattern.FindStringSubmatch(name)
@@ -132,12 +148,12 @@ func (s *session) listMatches(ctx context.Context, name string) (matches []clien
 		return matches, err
 	}
 	seq, _ := strconv.ParseUint(root[2], 10, 64) // any 19 digits fit
-	parents, err := s.listMatches(ctx, root[1])
+	parents, err := f.listMatches(ctx, root[1])
 	for _, parent := range parents {
 		if parent.Kind == client.Thread || parent.Role <= client.RoleInvited {
 			continue
 		}
-		if thread, err := s.findThread(ctx, parent.ID, seq); err != nil {
+		if thread, err := f.findThread(ctx, parent.ID, seq); err != nil {
 			return nil, err
 		} else if thread.ID != "" {
 			matches = append(matches, thread)
@@ -146,34 +162,61 @@ func (s *session) listMatches(ctx context.Context, name string) (matches []clien
 	return matches, err
 }
 
-// listRoomsNamed reads all rooms, because the last one can make a name ambiguous.
-func (s *session) listRoomsNamed(ctx context.Context, name string) ([]client.Room, error) {
-	rooms, err := s.collectRooms(ctx, s.client.Rooms(ctx), s.client.ArchivedRooms(ctx))
-	bare, isRoom := strings.CutPrefix(name, roomMark)
-	directory := s.out.directory
-	if err == nil && !isRoom && directory != nil {
-		users := []string{name}
-		for _, r := range rooms {
-			users = append(users, r.Peer)
+// listRoomsNamed examines all rooms, because the last one can make a name
+// ambiguous.
+func (f *finder) listRoomsNamed(ctx context.Context, name string) (matches []client.Room, err error) {
+	if !f.hasRooms {
+		if f.rooms, err = f.collectRooms(ctx, f.client.Rooms(ctx), f.client.ArchivedRooms(ctx)); err != nil {
+			return nil, err
 		}
-		err = directory.load(users...) // a cached name may belong to another user by now
+		f.hasRooms = true
 	}
 
-	// Case counts only in the keys and the user IDs of the application.
-	return slices.DeleteFunc(rooms, func(r client.Room) bool {
-		switch {
-		case r.Key != "":
-			return r.Key != bare
-		case r.Kind != client.DirectRoom:
-			return !client.SameName(r.Name, bare)
-		case isRoom || r.Peer == "":
-			return true
-		case directory == nil:
-			return !client.SameName(r.Peer, name)
-		default:
-			return r.Peer != name && (toWord(directory.known(r.Peer).DisplayName) != name || directory.profile(name).Name != "")
+	if !strings.HasPrefix(name, roomMark) && f.out.directory != nil {
+		if err := f.reloadUsers(name); err != nil {
+			return nil, err
 		}
-	}), err
+	}
+
+	for _, r := range f.rooms {
+		if f.out.isNamed(r, name) {
+			matches = append(matches, r)
+		}
+	}
+	return matches, nil
+}
+
+// reloadUsers reads the display names of a user and of all peers, because a
+// cached name may belong to another user by now.
+func (f *finder) reloadUsers(user string) error {
+	users := []string{user}
+	if !f.hasPeers {
+		for _, r := range f.rooms {
+			users = append(users, r.Peer)
+		}
+	}
+
+	err := f.out.directory.load(users...)
+	f.hasPeers = err == nil
+	return err
+}
+
+// isNamed reports whether a name fits a room. Case counts only in the keys and
+// the user IDs of the application.
+func (p printer) isNamed(r client.Room, name string) bool {
+	bare, isRoom := strings.CutPrefix(name, roomMark)
+	switch {
+	case r.Key != "":
+		return r.Key == bare
+	case r.Kind != client.DirectRoom:
+		return client.SameName(r.Name, bare)
+	case isRoom || r.Peer == "":
+		return false
+	case p.directory == nil:
+		return client.SameName(r.Peer, name)
+	default:
+		return r.Peer == name || (toWord(p.directory.known(r.Peer).DisplayName) == name && p.directory.profile(name).Name == "")
+	}
 }
 
 // describeMatches says which conversation has which ID.

@@ -1,18 +1,23 @@
 package cli
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"math/rand/v2"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 
 	"github.com/alecthomas/assert/v2"
+	"google.golang.org/grpc"
 
+	"example.com/chat"
 	"example.com/chat/internal/dev/must"
 	"example.com/chat/internal/dev/randomized"
 	"example.com/chat/rpc/admin"
+	"example.com/chat/rpc/chatpb"
 	"example.com/chat/rpc/chattest"
 	"example.com/chat/rpc/client"
 )
@@ -36,6 +41,41 @@ func TestNames_Hostile(t *testing.T) {
 				w.checkPublicRoom(r)
 			}
 		})
+	})
+}
+
+// TestNames_ManyIDsListRoomsOnce: a command must not cost the product of its IDs
+// and the rooms of the user.
+func TestNames_ManyIDsListRoomsOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var lists atomic.Int64
+		count := func(ctx context.Context, req any, _ *grpc.UnaryServerInfo, next grpc.UnaryHandler) (any, error) {
+			if _, ok := req.(*chatpb.ListRoomsRequest); ok {
+				lists.Add(1)
+			}
+			return next(ctx, req)
+		}
+		c := chattest.New(t, 1, chattest.WithServer(func(*chat.Node) *grpc.Server {
+			return grpc.NewServer(grpc.UnaryInterceptor(count))
+		}))
+		me := newTestUser(t, c)
+		me.client = c.Client("me")
+		must.Do(me.useToken(t.Context()))
+
+		for _, name := range []string{"ann", "bob", "eve"} {
+			must.Get(c.Client(name).Send(t.Context(), client.ToUser("me"), client.Draft{Text: "hello"}))
+			must.Get(me.client.Send(t.Context(), client.ToUser(name), client.Draft{Text: "hi"}))
+		}
+		countLists := func(line, want string) int64 {
+			lists.Store(0)
+			me.enter(line, want)
+			return lists.Load()
+		}
+
+		forOne := countLists("/read ann:1", "read: ann:1")
+		assert.NotZero(t, forOne)
+		assert.Equal(t, forOne, countLists("/read ann:2 bob:2 eve:2", "read: ann:2 bob:2 eve:2"))
+		assert.Equal(t, forOne, countLists("/delete ann:1 bob:2 eve:1", "hidden for you only: ann:1 eve:1"))
 	})
 }
 
