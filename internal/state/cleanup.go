@@ -190,10 +190,10 @@ func (t *tx) cleanRoom(c *CleanRoom) *Result {
 		return outdated("no deleted room has this ID")
 	}
 
-	members := t.firstIDs(rosterPrefix(c.Room), maxCleanup)
-	others := t.firstIDs(allRolesPrefix(c.Room), maxCleanup)
-	reports := t.firstIDs(roomReportPrefix(c.Room), maxReportsPerStep)
-	threads := t.firstIDs(threadPrefix(c.Room), maxCleanup)
+	members := t.firstRemainingIDs(rosterPrefix(c.Room), maxCleanup)
+	others := t.firstRemainingIDs(allRolesPrefix(c.Room), maxCleanup)
+	reports := t.firstRemainingIDs(roomReportPrefix(c.Room), maxReportsPerStep)
+	threads := t.firstRemainingIDs(threadPrefix(c.Room), maxCleanup)
 	switch {
 	case len(members) > 0:
 		rec.Owner = 0 // nobody becomes the next one
@@ -219,6 +219,7 @@ func (t *tx) cleanRoom(c *CleanRoom) *Result {
 			rec.Name = ""
 			t.remove(detailsKey(c.Room))
 			t.remove(deletedRoomKey(c.Room))
+			t.cache.listStarts.forget(rosterPrefix(c.Room), allRolesPrefix(c.Room), roomReportPrefix(c.Room), threadPrefix(c.Room))
 		}
 		t.put(roomKey(c.Room), rec)
 	}

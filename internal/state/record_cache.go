@@ -31,6 +31,7 @@ type cache struct {
 	bytes      int                // of young
 	limit      int                // of young
 	dirty      [256][]*cacheEntry // written by the current batch, by the first byte of the key
+	listStarts listStarts
 }
 
 // cacheEntry is the value of a key. A write replaces the value. Only
@@ -70,6 +71,10 @@ func (c *cache) addStored(k, v []byte) { c.addYoung(&cacheEntry{key: string(k), 
 // write sets the value of a key in the current batch. A nil value deletes the
 // record.
 func (c *cache) write(k, v []byte) {
+	if v != nil {
+		c.listStarts.include(k)
+	}
+
 	e := c.get(k)
 	if e == nil {
 		e = &cacheEntry{key: string(k)}

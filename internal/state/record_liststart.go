@@ -1,0 +1,79 @@
+package state
+
+import (
+	"bytes"
+	"slices"
+)
+
+// maxListStarts limits the work that listStarts adds to each write. Further lists
+// are read from their beginning until a place is free.
+const maxListStarts = 32
+
+// listStarts remembers where long lists begin while a cleanup removes them from
+// the front. The store keeps deleted keys until a compaction, and a scan passes
+// each of them. So the steps would otherwise take quadratic time.
+//
+// It is not replicated, and changes no result: no record of a list is before its
+// start. It belongs to the [cache], which tells it of each write, and clears it
+// if a batch is discarded. So it works only for cached kinds of records.
+type listStarts []listStart
+
+type listStart struct{ prefix, start []byte }
+
+// include keeps a key that is written within its list.
+func (l listStarts) include(k []byte) {
+	for i, list := range l {
+		if bytes.HasPrefix(k, list.prefix) && bytes.Compare(k, list.start) < 0 {
+			l[i].start = bytes.Clone(k)
+		}
+	}
+}
+
+// forget frees the places of lists.
+func (l *listStarts) forget(prefixes ...[]byte) {
+	for _, prefix := range prefixes {
+		if i := l.index(prefix); i >= 0 {
+			*l = slices.Delete(*l, i, i+1)
+		}
+	}
+}
+
+// index returns the place of a list, or -1.
+func (l listStarts) index(prefix []byte) int {
+	return slices.IndexFunc(l, func(list listStart) bool { return bytes.Equal(list.prefix, prefix) })
+}
+
+// firstRemainingIDs is firstIDs for a list that commands remove from the front.
+// The last of these commands must call [listStarts.forget].
+func (t *tx) firstRemainingIDs(prefix []byte, limit int) (ids []uint64) {
+	starts := &t.cache.listStarts
+	i := starts.index(prefix)
+	lower := prefix
+	if i >= 0 {
+		lower = (*starts)[i].start
+	}
+
+	// The command may still be rejected, so the next scan begins at the first
+	// record of this one, and not after the last.
+	upper := prefixEnd(prefix)
+	first := upper
+	if bytes.Equal(lower, upper) {
+		return nil
+	}
+	t.scan(lower, upper, func(k, _ []byte) bool {
+		if len(ids) == 0 {
+			first = bytes.Clone(k)
+		}
+		ids = append(ids, lastNumber(k))
+		return len(ids) < limit
+	})
+
+	switch {
+	case t.err != nil:
+	case i >= 0:
+		(*starts)[i].start = first
+	case len(ids) == limit && len(*starts) < maxListStarts:
+		*starts = append(*starts, listStart{bytes.Clone(prefix), first})
+	}
+	return ids
+}
