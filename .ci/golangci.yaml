@@ -14,6 +14,7 @@ linters:
     - forbidigo
     - gocritic
     - govet
+    - ineffassign
     - nolintlint # rejects an exception that has no reason, or is not needed
     - revive
     - staticcheck

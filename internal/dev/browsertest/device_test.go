@@ -199,7 +199,7 @@ func TestDevice_RejectedLogout(t *testing.T) {
 	tab.expect(ask+`.then((r) => r.account.name)`, "emil")
 	tab.run(`localStorage.allowed = 1`)
 	tab.reload()
-	tab.waitFor(ask + `.then(() => false, (err) => reason(err) === "UNAUTHENTICATED")`)
+	tab.waitFor(`%s.then(() => false, (err) => reason(err) === "UNAUTHENTICATED")`, ask)
 }
 
 // TestDevice_Back: Back does not show the messages of a login that has ended.

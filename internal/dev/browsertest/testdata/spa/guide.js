@@ -4,6 +4,7 @@ import { session } from "chat-client/ui";
 import { createApp, ref } from "vue";
 import Inbox from "./Inbox.vue";
 
+// biome-ignore lint/suspicious/noDocumentCookie: the cookie must be there before the first request
 document.cookie = "user=eve; path=/";
 createApp(Inbox).mount("#root");
 
