@@ -168,7 +168,6 @@ function reportUser(from: Element, sender: string, roomIds: string[]) {
       try {
         return await op.messages.reportMessage({ roomId, sender, reason });
       } catch (err) {
-        if (rejectionOf(err) === "OPERATION_MISMATCH") return; // an earlier attempt has arrived
         if (!["NO_SUCH_MESSAGE", "NO_SUCH_ROOM", "NOT_MEMBER"].includes(rejectionOf(err))) throw err;
       }
     }
