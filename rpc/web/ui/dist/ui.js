@@ -3,6 +3,7 @@
   @connectrpc/connect: Apache-2.0
   @connectrpc/connect-web: Apache-2.0
   @lit/reactive-element: BSD-3-Clause
+  @noble/ciphers: MIT
   @noble/hashes: MIT
   emoji-picker-element-data: Apache-2.0
   highlight.js: BSD-3-Clause
@@ -13,5 +14,5 @@
   marked: MIT
   temml: MIT
 */
-import "./ui/chunk-JOLPJZEX.js";
-export * from "./ui/index-GGWM3I5D.js";
+import "./ui/chunk-A2CD5ZV4.js";
+export * from "./ui/index-7XEJI62R.js";

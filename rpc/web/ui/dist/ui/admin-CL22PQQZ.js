@@ -1,4 +1,4 @@
-import{c as e,d as t,f as n,g as o,h as u,k as a,m as r,n as i,p,r as m}from"./chunk-JOLPJZEX.js";var l=e(btoa(`
+import{c as e,d as u,f as o,g as a,h as t,k as s,l as r,n as i,o as p,q as m,s as d}from"./chunk-A2CD5ZV4.js";var b=e(btoa(`
 raftchat/admin/v1/admin.protoraftchat.admin.v1"\xD1
 ManagedAccount%
 \x07account (\v2.raftchat.v1.Account
@@ -97,7 +97,17 @@ page_token (	%
 user (	%
 role (2.raftchat.v1.MemberRole
 \x07end_ban (\b"
-SetRoleResponse":
+SetRoleResponse"\x96
+SetRecordKeepingRequest
+\foperation_id (	
+\x07room_id (	
+\rkeep_versions (\bH\0\x88
+
+legal_hold (\bH\x88B
+_keep_versionsB\r
+\v_legal_hold";
+SetRecordKeepingResponse
+room (\v2.raftchat.v1.Room":
 DeleteRoomRequest
 \foperation_id (	
 \x07room_id (	"
@@ -154,26 +164,27 @@ resolution (	"
 \rbackup_window (\v2.google.protobuf.Duration"
 ListSinksRequest";
 ListSinksResponse&
-sinks (\v2.raftchat.admin.v1.Sink2\xF6\f
-\fAdminService_
-\fListAccounts&.raftchat.admin.v1.ListAccountsRequest'.raftchat.admin.v1.ListAccountsResponset
-ListLargestAccounts-.raftchat.admin.v1.ListLargestAccountsRequest..raftchat.admin.v1.ListLargestAccountsResponseb
-\rCreateAccount'.raftchat.admin.v1.CreateAccountRequest(.raftchat.admin.v1.CreateAccountResponseb
-\rUpdateAccount'.raftchat.admin.v1.UpdateAccountRequest(.raftchat.admin.v1.UpdateAccountResponse\\
-\vCreateToken%.raftchat.admin.v1.CreateTokenRequest&.raftchat.admin.v1.CreateTokenResponseb
-\rDeleteAccount'.raftchat.admin.v1.DeleteAccountRequest(.raftchat.admin.v1.DeleteAccountResponse\\
-\vReleaseName%.raftchat.admin.v1.ReleaseNameRequest&.raftchat.admin.v1.ReleaseNameResponseV
-	ListRooms#.raftchat.admin.v1.ListRoomsRequest$.raftchat.admin.v1.ListRoomsResponse\\
-\vListMembers%.raftchat.admin.v1.ListMembersRequest&.raftchat.admin.v1.ListMembersResponseP
-\x07SetRole!.raftchat.admin.v1.SetRoleRequest".raftchat.admin.v1.SetRoleResponseY
+sinks (\v2.raftchat.admin.v1.Sink2\xE1
+\fAdminServicef
+\fListAccounts&.raftchat.admin.v1.ListAccountsRequest'.raftchat.admin.v1.ListAccountsResponse"\x88\xE1\xFD{
+ListLargestAccounts-.raftchat.admin.v1.ListLargestAccountsRequest..raftchat.admin.v1.ListLargestAccountsResponse"\x88\xE1\xFDi
+\rCreateAccount'.raftchat.admin.v1.CreateAccountRequest(.raftchat.admin.v1.CreateAccountResponse"\x88\xE1\xFDi
+\rUpdateAccount'.raftchat.admin.v1.UpdateAccountRequest(.raftchat.admin.v1.UpdateAccountResponse"\x88\xE1\xFDc
+\vCreateToken%.raftchat.admin.v1.CreateTokenRequest&.raftchat.admin.v1.CreateTokenResponse"\x88\xE1\xFDi
+\rDeleteAccount'.raftchat.admin.v1.DeleteAccountRequest(.raftchat.admin.v1.DeleteAccountResponse"\x88\xE1\xFDc
+\vReleaseName%.raftchat.admin.v1.ReleaseNameRequest&.raftchat.admin.v1.ReleaseNameResponse"\x88\xE1\xFD]
+	ListRooms#.raftchat.admin.v1.ListRoomsRequest$.raftchat.admin.v1.ListRoomsResponse"\x88\xE1\xFDc
+\vListMembers%.raftchat.admin.v1.ListMembersRequest&.raftchat.admin.v1.ListMembersResponse"\x88\xE1\xFDW
+\x07SetRole!.raftchat.admin.v1.SetRoleRequest".raftchat.admin.v1.SetRoleResponse"\x88\xE1\xFDr
+SetRecordKeeping*.raftchat.admin.v1.SetRecordKeepingRequest+.raftchat.admin.v1.SetRecordKeepingResponse"\x88\xE1\xFD\`
 
-DeleteRoom$.raftchat.admin.v1.DeleteRoomRequest%.raftchat.admin.v1.DeleteRoomResponsee
-DeleteMessages(.raftchat.admin.v1.DeleteMessagesRequest).raftchat.admin.v1.DeleteMessagesResponse\\
-\vListReports%.raftchat.admin.v1.ListReportsRequest&.raftchat.admin.v1.ListReportsResponseb
-\rResolveReport'.raftchat.admin.v1.ResolveReportRequest(.raftchat.admin.v1.ResolveReportResponse\\
-\vGetSettings%.raftchat.admin.v1.GetSettingsRequest&.raftchat.admin.v1.GetSettingsResponsee
-UpdateSettings(.raftchat.admin.v1.UpdateSettingsRequest).raftchat.admin.v1.UpdateSettingsResponseV
-	ListSinks#.raftchat.admin.v1.ListSinksRequest$.raftchat.admin.v1.ListSinksResponseB&Z$example.com/chat/rpc/adminpb;adminpbbproto3`),[n,t,p,m,r,a,i]);var c=u(l,0);var v=e(btoa(`
+DeleteRoom$.raftchat.admin.v1.DeleteRoomRequest%.raftchat.admin.v1.DeleteRoomResponse"\x88\xE1\xFDl
+DeleteMessages(.raftchat.admin.v1.DeleteMessagesRequest).raftchat.admin.v1.DeleteMessagesResponse"\x88\xE1\xFDc
+\vListReports%.raftchat.admin.v1.ListReportsRequest&.raftchat.admin.v1.ListReportsResponse"\x88\xE1\xFDi
+\rResolveReport'.raftchat.admin.v1.ResolveReportRequest(.raftchat.admin.v1.ResolveReportResponse"\x88\xE1\xFDc
+\vGetSettings%.raftchat.admin.v1.GetSettingsRequest&.raftchat.admin.v1.GetSettingsResponse"\x88\xE1\xFDl
+UpdateSettings(.raftchat.admin.v1.UpdateSettingsRequest).raftchat.admin.v1.UpdateSettingsResponse"\x88\xE1\xFD]
+	ListSinks#.raftchat.admin.v1.ListSinksRequest$.raftchat.admin.v1.ListSinksResponse"\x88\xE1\xFDB&Z$example.com/chat/rpc/adminpb;adminpbbproto3`),[o,u,m,d,i,s,r,p]);var R=t(b,0);var S=e(btoa(`
 raftchat/admin/v1/cluster.protoraftchat.admin.v1"\xBA
 \rClusterStatus
 \x07node_id (	
@@ -256,15 +267,15 @@ StepAction\x1B
 STEP_ACTION_BECOME_VOTER
 STEP_ACTION_BECOME_STANDBY
 STEP_ACTION_BECOME_LEADER
-STEP_ACTION_LEAVE_CLUSTER2\xCD
-ClusterServiceV
-	GetStatus#.raftchat.admin.v1.GetStatusRequest$.raftchat.admin.v1.GetStatusResponseS
-\bDiagnose".raftchat.admin.v1.DiagnoseRequest#.raftchat.admin.v1.DiagnoseResponseb
-\rRemoveServers'.raftchat.admin.v1.RemoveServersRequest(.raftchat.admin.v1.RemoveServersResponse\\
-\vKeepServers%.raftchat.admin.v1.KeepServersRequest&.raftchat.admin.v1.KeepServersResponseq
-TransferLeadership,.raftchat.admin.v1.TransferLeadershipRequest-.raftchat.admin.v1.TransferLeadershipResponseY
+STEP_ACTION_LEAVE_CLUSTER2\xF7
+ClusterService]
+	GetStatus#.raftchat.admin.v1.GetStatusRequest$.raftchat.admin.v1.GetStatusResponse"\x88\xE1\xFDZ
+\bDiagnose".raftchat.admin.v1.DiagnoseRequest#.raftchat.admin.v1.DiagnoseResponse"\x88\xE1\xFDi
+\rRemoveServers'.raftchat.admin.v1.RemoveServersRequest(.raftchat.admin.v1.RemoveServersResponse"\x88\xE1\xFDc
+\vKeepServers%.raftchat.admin.v1.KeepServersRequest&.raftchat.admin.v1.KeepServersResponse"\x88\xE1\xFDx
+TransferLeadership,.raftchat.admin.v1.TransferLeadershipRequest-.raftchat.admin.v1.TransferLeadershipResponse"\x88\xE1\xFD\`
 
-RaiseLevel$.raftchat.admin.v1.RaiseLevelRequest%.raftchat.admin.v1.RaiseLevelResponseB&Z$example.com/chat/rpc/adminpb;adminpbbproto3`),[n,t,m]);var R=u(v,0);var S=e(btoa(`
+RaiseLevel$.raftchat.admin.v1.RaiseLevelRequest%.raftchat.admin.v1.RaiseLevelResponse"\x88\xE1\xFDB&Z$example.com/chat/rpc/adminpb;adminpbbproto3`),[o,u,d,s]);var f=t(S,0);var M=e(btoa(`
 raftchat/admin/v1/host.protoraftchat.admin.v1"\x97
 EnsureUserRequest
 \foperation_id (	\f
@@ -275,7 +286,7 @@ avatar_uri (	
 data (	H\0\x88
 clear_avatar_uri (\bB\x07
 _data"
-EnsureUserResponse"\x9F
+EnsureUserResponse"\xDA
 EnsureRoomRequest
 \foperation_id (	\v
 key (	
@@ -288,11 +299,14 @@ avatar_uri (	
 topic	 (	H\x88
 
 avatar_uri
- (	H\x88B
+ (	H\x88
+\barchived\v (\bH\x88
+\rkeep_versions\f (\bB
 \r_display_nameB\x07
 _dataB\b
 _topicB\r
-\v_avatar_uri"5
+\v_avatar_uriB\v
+	_archived"5
 EnsureRoomResponse
 room (\v2.raftchat.v1.Room"
 FindRoomRequest\v
@@ -321,7 +335,27 @@ avatar_uri
 ReadMessagesRequest/
 query (\v2 .raftchat.v1.ListMessagesRequest"G
 ReadMessagesResponse/
-page (\v2!.raftchat.v1.ListMessagesResponse".
+page (\v2!.raftchat.v1.ListMessagesResponse"3
+ReadVersionsRequest
+\x07room_id (	\v
+seq ("K
+ReadVersionsResponse3
+\bversions (\v2!.raftchat.admin.v1.MessageVersion"\xD4
+MessageVersion\f
+text (	
+\bmentions (	
+mentions_everyone (\b,
+\vattachments (\v2.raftchat.v1.Attachment\f
+data (	\f
+type (	
+\x07choices\x07 (	
+\breply_to\b (/
+\vcreate_time	 (\v2.google.protobuf.Timestamp0
+\freplace_time
+ (\v2.google.protobuf.Timestamp
+editor\v (	
+by_application\f (\b
+\x07deleted\r (\b".
 ReadFileRequest\v
 uri (	
 offset ("M
@@ -355,7 +389,7 @@ attachment (\v2.raftchat.v1.Attachment\f
 value (	:84
 UserSourceIdsEntry\v
 key (	\r
-value (	:8"\xBD
+value (	:8"\xFB
 ImportedRoomDetails!
 rules (\v2.raftchat.v1.Rules
 
@@ -363,7 +397,11 @@ avatar_uri (	
 avatar_from_host (\b\f
 data (	/
 \vcreate_time (\v2.google.protobuf.Timestamp
-hides_audience (\b"\xE8
+hides_audience (\b
+\barchived\x07 (\b
+keeps_versions\b (\b
+
+legal_hold	 (\b"\xE8
 ImportedMembership\f
 user (	%
 role (2.raftchat.v1.MemberRole.
@@ -376,7 +414,7 @@ avatar_uri (	
 notification_settings	 (\v2!.raftchat.v1.NotificationSettings
 \barchived
  (\b
-hidden\v (	"\x97
+hidden\v (	"\xB1
 \fImportedUser\f
 name (	
 	source_id (	
@@ -395,7 +433,8 @@ avatar_uri	 (	
 \vcreate_time\r (\v2.google.protobuf.Timestamp.
 
 login_time (\v2.google.protobuf.Timestamp
-\x07blocked (	"\xF1
+\x07blocked (	
+\vstorage_key (\fB\x80"\xA6
 ImportedMessage
 
 id (	
@@ -418,7 +457,8 @@ login_time (\v2.google.protobuf.Timestamp
 \x07choices (	
 	requester (	
 shows_requester (\b
-\x07deleted (\b".
+\x07deleted (\b3
+\bversions (\v2!.raftchat.admin.v1.MessageVersion".
 ImportedReaction\v
 key (	\r
 users (	"\x9F
@@ -468,23 +508,25 @@ membership (\v2%.raftchat.admin.v1.ImportedMembershipH\0B
 IMPORT_NOTE_KIND_UNSPECIFIED\0
 IMPORT_NOTE_KIND_CLEANED
 IMPORT_NOTE_KIND_EMPTY
-IMPORT_NOTE_KIND_REJECTED2\xAF	
-\vHostServiceY
+IMPORT_NOTE_KIND_REJECTED2\xF2
 
-EnsureUser$.raftchat.admin.v1.EnsureUserRequest%.raftchat.admin.v1.EnsureUserResponseY
+\vHostService\`
 
-EnsureRoom$.raftchat.admin.v1.EnsureRoomRequest%.raftchat.admin.v1.EnsureRoomResponseS
-\bFindRoom".raftchat.admin.v1.FindRoomRequest#.raftchat.admin.v1.FindRoomResponseb
-\rRemoveMembers'.raftchat.admin.v1.RemoveMembersRequest(.raftchat.admin.v1.RemoveMembersResponseG
-Post.raftchat.admin.v1.PostRequest.raftchat.admin.v1.PostResponseY
+EnsureUser$.raftchat.admin.v1.EnsureUserRequest%.raftchat.admin.v1.EnsureUserResponse"\x88\xE1\xFD\`
 
-AppendPost$.raftchat.admin.v1.AppendPostRequest%.raftchat.admin.v1.AppendPostResponseY
+EnsureRoom$.raftchat.admin.v1.EnsureRoomRequest%.raftchat.admin.v1.EnsureRoomResponse"\x88\xE1\xFDZ
+\bFindRoom".raftchat.admin.v1.FindRoomRequest#.raftchat.admin.v1.FindRoomResponse"\x88\xE1\xFDi
+\rRemoveMembers'.raftchat.admin.v1.RemoveMembersRequest(.raftchat.admin.v1.RemoveMembersResponse"\x88\xE1\xFDN
+Post.raftchat.admin.v1.PostRequest.raftchat.admin.v1.PostResponse"\x88\xE1\xFD\`
 
-UpdatePost$.raftchat.admin.v1.UpdatePostRequest%.raftchat.admin.v1.UpdatePostResponse_
-\fReadMessages&.raftchat.admin.v1.ReadMessagesRequest'.raftchat.admin.v1.ReadMessagesResponseS
-\bReadFile".raftchat.admin.v1.ReadFileRequest#.raftchat.admin.v1.ReadFileResponsee
-ImportMessages(.raftchat.admin.v1.ImportMessagesRequest).raftchat.admin.v1.ImportMessagesResponseY
+AppendPost$.raftchat.admin.v1.AppendPostRequest%.raftchat.admin.v1.AppendPostResponse"\x88\xE1\xFD\`
 
-ImportFile$.raftchat.admin.v1.ImportFileRequest%.raftchat.admin.v1.ImportFileResponse\\
-\vExportRooms%.raftchat.admin.v1.ExportRoomsRequest&.raftchat.admin.v1.ExportRoomsResponse\\
-\vExportUsers%.raftchat.admin.v1.ExportUsersRequest&.raftchat.admin.v1.ExportUsersResponseB&Z$example.com/chat/rpc/adminpb;adminpbbproto3`),[t,p,r,a,i]);var f=u(S,0);function z(s){let{getStatus:g,diagnose:h}=o(R,s.transport);return{...o(c,s.transport),getStatus:g,diagnose:h}}var V=s=>o(f,s.transport);export{z as createAdminClient,V as createHostClient};
+UpdatePost$.raftchat.admin.v1.UpdatePostRequest%.raftchat.admin.v1.UpdatePostResponse"\x88\xE1\xFDf
+\fReadMessages&.raftchat.admin.v1.ReadMessagesRequest'.raftchat.admin.v1.ReadMessagesResponse"\x88\xE1\xFDf
+\fReadVersions&.raftchat.admin.v1.ReadVersionsRequest'.raftchat.admin.v1.ReadVersionsResponse"\x88\xE1\xFDZ
+\bReadFile".raftchat.admin.v1.ReadFileRequest#.raftchat.admin.v1.ReadFileResponse"\x88\xE1\xFDl
+ImportMessages(.raftchat.admin.v1.ImportMessagesRequest).raftchat.admin.v1.ImportMessagesResponse"\x88\xE1\xFD\`
+
+ImportFile$.raftchat.admin.v1.ImportFileRequest%.raftchat.admin.v1.ImportFileResponse"\x88\xE1\xFDc
+\vExportRooms%.raftchat.admin.v1.ExportRoomsRequest&.raftchat.admin.v1.ExportRoomsResponse"\x88\xE1\xFDc
+\vExportUsers%.raftchat.admin.v1.ExportUsersRequest&.raftchat.admin.v1.ExportUsersResponse"\x88\xE1\xFDB&Z$example.com/chat/rpc/adminpb;adminpbbproto3`),[u,m,i,s,r,p]);var g=t(M,0);function W(n){let{getStatus:h,diagnose:l}=a(f,n.transport);return{...a(R,n.transport),getStatus:h,diagnose:l}}var Y=n=>a(g,n.transport);export{W as createAdminClient,Y as createHostClient};

@@ -1,1 +1,0 @@
-import{$a as f,Bb as g,Cb as h,Db as i,Eb as j,Fb as k,Gb as l,M as a,O as b,P as c,R as d,T as e}from"./chunk-JOLPJZEX.js";export{g as ChatAdmin,h as ChatApp,j as ChatPopup,i as ChatRoom,k as ChatRoomList,l as ChatUnread,d as addStrings,b as configure,c as logout,f as registerCard,a as session,e as t};
