@@ -142,7 +142,7 @@ func (m *model) postMessage(p *PostMessage, r *Result) fsmpb.Reason {
 		return 0
 	}
 	if top := room.top(); top.members[sender] == nil {
-		top.members[sender] = &modelMember{role: RoleNone, hidden: map[uint64]bool{}}
+		top.members[sender] = &modelMember{role: RoleNone, hidden: map[uint64]bool{}, isOnlyAuthor: true}
 	}
 	member := room.member(sender)
 	member.markRead(r.Seq)

@@ -45,7 +45,7 @@ type modelMember struct {
 	level        NotificationLevel
 	marked       bool // as unread
 	hasFollowed  bool // the thread
-	isOnlyAuthor bool // of imported messages, and has never had a role
+	isOnlyAuthor bool // of imported or posted messages, and has never had a role
 	isSuspended  bool // it has RoleNone while its inviter is disabled
 }
 
