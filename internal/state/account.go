@@ -200,11 +200,7 @@ func (t *tx) removeAccount(account uint64, a *fsmpb.Account, erase bool) *Result
 
 // account returns nil if the account never existed.
 func (r *reader) account(id uint64) *fsmpb.Account {
-	a := r.records.newAccount()
-	if !r.get(r.lookupAccountKey(id), a) {
-		return nil
-	}
-	return a
+	return readRecord(r, r.lookupAccountKey(id), (*recordMemory).newAccount)
 }
 
 // activeAccount returns nil if the account is deleted or never existed.
@@ -217,9 +213,7 @@ func (r *reader) activeAccount(id uint64) *fsmpb.Account {
 
 // profile returns an empty record if the account has none.
 func (r *reader) profile(account uint64) *fsmpb.Profile {
-	p := &fsmpb.Profile{}
-	r.get(profileKey(account), p)
-	return p
+	return readOptionalRecord(r, r.lookupProfileKey(account), allocate[fsmpb.Profile])
 }
 
 // shownProfile returns what others see of the profile p of an account. What a

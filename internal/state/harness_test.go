@@ -87,6 +87,7 @@ func newHarnessAt(t testing.TB, level uint32) *harness {
 	h := &harness{t: t, db: db, state: s, nowMS: time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC).UnixMilli()}
 	h.applyEntry(h.newCommand(Actor{}, nil, &FormCluster{ClusterId: "c"}),
 		h.newCommand(Actor{}, nil, &RaiseLevel{Level: level}))
+	t.Cleanup(h.checkAllDecoded)
 	if golden.IsWriting() {
 		t.Cleanup(h.recordLog)
 	}
@@ -119,6 +120,9 @@ func (h *harness) applyBatch(entries []loggedEntry) {
 		h.log = append(h.log, loggedEntry{e.index, e.data, results})
 	}
 
+	for k := range h.state.cache.writes {
+		h.checkDecoded([]byte(k))
+	}
 	events, err := b.Commit()
 	assert.NoError(h.t, err)
 	h.events = append(h.events, events...)

@@ -5,6 +5,8 @@ import (
 	"encoding/binary"
 	"slices"
 
+	"google.golang.org/protobuf/proto"
+
 	"example.com/chat/internal/state/fsmpb"
 )
 
@@ -172,8 +174,8 @@ func (t *tx) unfollowThread(a *access) {
 // follower returns the record of an account in a thread, also if the account
 // has never followed it.
 func (r *reader) follower(account, thread uint64) *fsmpb.Member {
-	m := r.records.newMember()
-	if !r.get(r.lookupFollowerKey(account, thread), m) {
+	m := readRecord(r, r.lookupFollowerKey(account, thread), (*recordMemory).newMember)
+	if m == nil {
 		return &fsmpb.Member{Left: true, Settings: &NotificationSettings{Level: NotifyNone}}
 	}
 	return m
@@ -325,10 +327,12 @@ func (v *View) FollowedThreads(account, room, above uint64, limit int, f func(Ro
 func (v *View) threadView(a *access) Room {
 	r := newRoom(a.room, a.rec, &fsmpb.RoomDetails{})
 	r.Role = a.role
-	if a.member.Left {
-		setMarker(a.member, a.rec, a.rec.LastSeq) // only followers have unread messages
+	m := a.member
+	if m.Left {
+		m = proto.CloneOf(m)               // see readRecord
+		setMarker(m, a.rec, a.rec.LastSeq) // only followers have unread messages
 	}
-	v.addMemberFields(&r, a.rec, a.account, a.member)
+	v.addMemberFields(&r, a.rec, a.account, m)
 	r.Archived = a.parentMember.Archived
 	return r
 }

@@ -189,11 +189,7 @@ func currentPool(u *fsmpb.Usage, nowMS int64) uint64 {
 
 // usage returns an empty record if an account or a pool has none.
 func (r *reader) usage(id uint64) *fsmpb.Usage {
-	u := r.records.newUsage()
-	if !r.get(r.lookupUsageKey(id), u) {
-		u.Reset()
-	}
-	return u
+	return readOptionalRecord(r, r.lookupUsageKey(id), (*recordMemory).newUsage)
 }
 
 // Usage says how much an account or a pool stores.
@@ -205,7 +201,11 @@ type Usage struct {
 }
 
 func (v *View) newUsage(id uint64, u *fsmpb.Usage) Usage {
-	return Usage{id, totalBytes(u, v.meta.TimeMs), u.QuotaBytes, currentPool(u, v.meta.TimeMs)}
+	usage := Usage{ID: id, Bytes: totalBytes(u, v.meta.TimeMs), Pool: currentPool(u, v.meta.TimeMs)}
+	if u.QuotaBytes != nil {
+		usage.Quota = new(*u.QuotaBytes) // see readRecord
+	}
+	return usage
 }
 
 // Usage returns the usage of an account or a pool.

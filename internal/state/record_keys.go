@@ -432,6 +432,8 @@ func parseInvitationTimeKey(k []byte) (account, room uint64) { return keyNumber(
 func (r *reader) lookupAccountKey(account uint64) []byte     { return r.lookupKey(keyAccount, account) }
 func (r *reader) lookupActiveRoomsKey(account uint64) []byte { return r.lookupKey(keyActive, account) }
 func (r *reader) lookupRoomKey(room uint64) []byte           { return r.lookupKey(keyRoom, room) }
+func (r *reader) lookupDetailsKey(room uint64) []byte        { return r.lookupKey(keyDetails, room) }
+func (r *reader) lookupProfileKey(account uint64) []byte     { return r.lookupKey(keyProfile, account) }
 func (r *reader) lookupUsageKey(owner uint64) []byte         { return r.lookupKey(keyUsage, owner) }
 func (r *reader) lookupMessageKey(room, seq uint64) []byte   { return r.lookupKey(keyMessage, room, seq) }
 

@@ -122,23 +122,64 @@ func (r *reader) readValue(k []byte, f func([]byte) error) (found bool) {
 
 // readEarlierValue is readValue without the writes of the current command.
 func (r *reader) readEarlierValue(k []byte, f func([]byte) error) (found bool) {
-	useCache := (r.cache != nil || r.shared != nil) && isCached(k)
-	if useCache {
-		if v, ok := r.getCached(k); ok {
-			return v != nil && r.noError(k, f(v))
-		}
+	v, ok := r.findInMemory(k)
+	if !ok {
+		return r.readStored(k, f)
 	}
-	if r.written != nil && !useCache {
-		if v, ok := r.written.get(k); ok {
-			return v != nil && r.noError(k, f(v))
-		}
+	return v != nil && r.noError(k, f(v))
+}
+
+// findInMemory returns the value of a key from a cache, which it fills if
+// necessary, or from the writes of the batch. A nil value with ok means that
+// there is no record.
+func (r *reader) findInMemory(k []byte) (v []byte, ok bool) {
+	switch {
+	case !isCached(k) && r.written != nil:
+		return r.written.get(k)
+	case !isCached(k):
+		return nil, false
+	case r.shared != nil:
+		return r.readShared(k).Value, true
+	case r.cache == nil:
+		return nil, false
 	}
 
+	if e := r.cache.get(k); e != nil {
+		return e.value, true
+	}
+	if v = r.copyStored(k); r.err == nil {
+		r.cache.addStored(k, v)
+	}
+	return v, true
+}
+
+// readShared returns a record of a cached kind to a view. The result is never
+// nil.
+func (r *reader) readShared(k []byte) *viewcache.Record {
+	if record := r.shared.Get(k, r.applied); record != nil {
+		return record
+	}
+
+	record := &viewcache.Record{Value: r.copyStored(k)}
+	if r.err == nil {
+		r.shared.Add(k, record, r.applied)
+	}
+	return record
+}
+
+// copyStored returns the value that the store has for a key, or nil.
+func (r *reader) copyStored(k []byte) (value []byte) {
+	r.readStored(k, func(v []byte) error {
+		value = append([]byte{}, v...)
+		return nil
+	})
+	return value
+}
+
+// readStored is readValue for the store alone.
+func (r *reader) readStored(k []byte, f func([]byte) error) (found bool) {
 	v, closer, err := getValue(r.store, k)
 	if errors.Is(err, pebble.ErrNotFound) {
-		if useCache {
-			r.addCached(k, nil)
-		}
 		return false
 	}
 	if err != nil {
@@ -147,30 +188,7 @@ func (r *reader) readEarlierValue(k []byte, f func([]byte) error) (found bool) {
 	// The value was read, so an error of Close does not matter.
 	defer func() { _ = closer.Close() }()
 
-	if useCache {
-		r.addCached(k, append([]byte{}, v...))
-	}
 	return r.noError(k, f(v))
-}
-
-// getCached looks into the cache of views or into that of commands. A nil value
-// with ok means that there is no record.
-func (r *reader) getCached(k []byte) (v []byte, ok bool) {
-	if r.shared != nil {
-		return r.shared.Get(k, r.applied)
-	}
-	if e := r.cache.get(k); e != nil {
-		return e.value, true
-	}
-	return nil, false
-}
-
-func (r *reader) addCached(k, v []byte) {
-	if r.shared != nil {
-		r.shared.Add(k, v, r.applied)
-	} else {
-		r.cache.addStored(k, v)
-	}
 }
 
 // noError reports whether err is nil. If not, it also records the error.
@@ -189,6 +207,51 @@ func (r *reader) get(k []byte, m proto.Message) (found bool) {
 		}
 		return nil
 	})
+}
+
+// recordPointer is a pointer to the decoded record T.
+type recordPointer[T any] interface {
+	*T
+	proto.Message
+}
+
+// readRecord returns the decoded record of a cached kind, or nil. A command gets
+// its own copy in the result of memory. All views share one copy, so code that
+// a view can reach must not modify the result.
+func readRecord[T any, P recordPointer[T]](r *reader, k []byte, memory func(*recordMemory) P) P {
+	if r.shared == nil {
+		if record := memory(r.records); r.get(k, record) {
+			return record
+		}
+		return nil
+	}
+
+	if !r.canRead() {
+		return nil
+	}
+	shared := r.readShared(k)
+	if record, isDecoded := shared.Decoded.Load().(P); isDecoded || shared.Value == nil {
+		return record
+	}
+
+	record := P(new(T))
+	if !r.decode(k, shared.Value, record) {
+		return nil
+	}
+	shared.Decoded.Store(record)
+	return record
+}
+
+// readOptionalRecord is readRecord for a kind whose missing record means the
+// same as an empty one.
+func readOptionalRecord[T any, P recordPointer[T]](r *reader, k []byte, memory func(*recordMemory) P) P {
+	if record := readRecord(r, k, memory); record != nil {
+		return record
+	}
+
+	empty := memory(r.records)
+	proto.Reset(empty)
+	return empty
 }
 
 func (r *reader) has(k []byte) bool { return r.readValue(k, func([]byte) error { return nil }) }

@@ -68,6 +68,10 @@ func (m *recordMemory) newMember() *fsmpb.Member {
 	return m.members.next()
 }
 
+// allocate stands in for a method of recordMemory, for a kind that commands
+// seldom read.
+func allocate[T any](*recordMemory) *T { return new(T) }
+
 // reusable returns the same values again after each reset. They contain old
 // data.
 type reusable[T any] struct {

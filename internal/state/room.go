@@ -257,9 +257,7 @@ func (t *tx) recordRoom(room uint64, rec *fsmpb.Room, details *fsmpb.RoomDetails
 
 // details returns an empty record if the room has none.
 func (r *reader) details(room uint64) *fsmpb.RoomDetails {
-	d := &fsmpb.RoomDetails{}
-	r.get(detailsKey(room), d)
-	return d
+	return readOptionalRecord(r, r.lookupDetailsKey(room), allocate[fsmpb.RoomDetails])
 }
 
 // joinRoom makes the actor a member of a public room or of one to which it is
@@ -312,11 +310,7 @@ func (t *tx) leaveRoom(c *LeaveRoom) *Result {
 
 // room returns nil if the room does not exist.
 func (r *reader) room(id uint64) *fsmpb.Room {
-	rec := r.records.newRoom()
-	if !r.get(r.lookupRoomKey(id), rec) {
-		return nil
-	}
-	return rec
+	return readRecord(r, r.lookupRoomKey(id), (*recordMemory).newRoom)
 }
 
 func (t *tx) putRoom(id uint64, rec *fsmpb.Room, last Position) {

@@ -3,6 +3,8 @@ package state
 import (
 	"cmp"
 
+	"google.golang.org/protobuf/proto"
+
 	"example.com/chat/internal/base/cursor"
 	"example.com/chat/internal/state/fsmpb"
 )
@@ -260,17 +262,14 @@ func lastChange(m *fsmpb.Member) Position {
 func (r *reader) member(account, room uint64) *fsmpb.Member {
 	m := r.storedMember(account, room)
 	if m.GetRole() == RoleInvited && (r.isVoid(room, m) || r.hasDisabledInviter(m)) {
+		m = proto.CloneOf(m) // see readRecord
 		m.Role = 0
 	}
 	return m
 }
 
 func (r *reader) storedMember(account, room uint64) *fsmpb.Member {
-	m := r.records.newMember()
-	if !r.get(r.lookupMemberKey(account, room), m) {
-		return nil
-	}
-	return m
+	return readRecord(r, r.lookupMemberKey(account, room), (*recordMemory).newMember)
 }
 
 func (t *tx) actorMembership(room uint64) (*fsmpb.Room, *fsmpb.Member, *Result) {

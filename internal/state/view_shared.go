@@ -8,7 +8,7 @@ import (
 )
 
 // viewCacheBytes is the size of the cache of views.
-const viewCacheBytes = 16 << 20
+const viewCacheBytes = 32 << 20
 
 // sharedReads is what the views of a State share, so that they need not read it
 // from the store. Commands never use it: what clients read on one node must not

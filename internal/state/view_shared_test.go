@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"sync"
 	"testing"
@@ -98,8 +99,65 @@ func compareWithSnapshot(t *testing.T, v *View, keys []string) {
 			t.Errorf("record %q at index %d: got %x, want %x", k, v.Applied(), got, want)
 		}
 	}
+
+	for _, k := range keys {
+		if got, want := readByKind(&v.reader, []byte(k)), readByKind(uncached, []byte(k)); !proto.Equal(got, want) {
+			t.Errorf("decoded record %q at index %d: got %v, want %v", k, v.Applied(), got, want)
+		}
+	}
 	if v.err != nil || uncached.err != nil {
 		t.Error(v.err, uncached.err)
+	}
+}
+
+// readByKind returns nil for a kind that views do not share in its decoded form.
+func readByKind(r *reader, k []byte) proto.Message {
+	switch k[0] {
+	case keyAccount:
+		return r.account(keyNumber(k, 0))
+	case keyProfile:
+		return r.profile(keyNumber(k, 0))
+	case keyUsage:
+		return r.usage(keyNumber(k, 0))
+	case keyRoom:
+		return r.room(keyNumber(k, 0))
+	case keyDetails:
+		return r.details(keyNumber(k, 0))
+	case keyMember:
+		return r.member(keyNumber(k, 0), keyNumber(k, 1))
+	case keyFollower:
+		return r.follower(keyNumber(k, 0), keyNumber(k, 1))
+	default:
+		return nil
+	}
+}
+
+// checkDecoded fails the test if a view has modified a record that views share.
+// The harness checks each record before a batch replaces it, and at the end. So
+// all tests of this package watch over the methods that they call.
+func (h *harness) checkDecoded(k []byte) {
+	shared := h.state.shared.records.Get(k, math.MaxUint64)
+	if shared == nil {
+		return
+	}
+
+	if got, isDecoded := shared.Decoded.Load().(proto.Message); isDecoded {
+		want := got.ProtoReflect().New().Interface()
+		if err := proto.Unmarshal(shared.Value, want); err != nil || !proto.Equal(got, want) {
+			h.t.Errorf("a view has modified record %q: got %v, want %v, %v", k, got, want, err)
+		}
+	}
+}
+
+func (h *harness) checkAllDecoded() {
+	r := &reader{store: h.db}
+	for kind := range byte(math.MaxUint8) {
+		if prefix := kindPrefix(kind); isCached(prefix) && recordKinds[kind].value != nil {
+			r.scanPrefix(prefix, func(k, _ []byte) bool {
+				h.checkDecoded(k)
+				return true
+			})
+		}
 	}
 }
 

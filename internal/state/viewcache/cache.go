@@ -7,12 +7,16 @@
 // that index is not after its own, because then the newest value is also the
 // value that the view would read from the store. The same condition decides
 // whether the view may add a value.
+//
+// Views also share the decoded form of a value. It belongs to the [Record] of
+// that value, which a write replaces, so it needs no invalidation of its own.
 package viewcache
 
 import (
 	"bytes"
 	"iter"
 	"sync"
+	"sync/atomic"
 
 	"github.com/cespare/xxhash/v2"
 )
@@ -21,8 +25,27 @@ import (
 // other keys of its group from the store, which only costs time.
 const groups = 4096
 
-// entryOverhead is the estimated size of an entry without its key and value.
-const entryOverhead = 96
+// entryOverhead is the estimated size of an entry without its key and value, and
+// decodedOverhead that of a decoded value without its strings.
+const entryOverhead, decodedOverhead = 128, 256
+
+// Record is one value of a key.
+type Record struct {
+	// Value is nil if the key has no record. Do not modify it.
+	Value []byte
+
+	// Decoded is empty until a view stores the decoded Value in it. Nobody may
+	// modify that result afterwards.
+	Decoded atomic.Value
+}
+
+// sizeOf returns the estimated memory of an entry whose value has been decoded.
+func sizeOf(key string, r *Record) int {
+	if len(r.Value) == 0 {
+		return entryOverhead + len(key)
+	}
+	return entryOverhead + len(key) + decodedOverhead + 2*len(r.Value)
+}
 
 // Cache holds the records of one store. It is safe for concurrent use.
 //
@@ -32,58 +55,56 @@ const entryOverhead = 96
 type Cache struct {
 	limit int // of bytes
 
-	mu         sync.RWMutex      // guards the fields below
-	young, old map[string][]byte // nil for a key without a record
-	bytes      int               // of young
-	lastWrite  [groups]uint64    // log index, by the hash of the key
+	mu         sync.RWMutex // guards the fields below
+	young, old map[string]*Record
+	bytes      int            // of young
+	lastWrite  [groups]uint64 // log index, by the hash of the key
 }
 
 // New returns an empty cache that holds about maxBytes at most.
-func New(maxBytes int) *Cache { return &Cache{limit: maxBytes / 2, young: map[string][]byte{}} }
+func New(maxBytes int) *Cache { return &Cache{limit: maxBytes / 2, young: map[string]*Record{}} }
 
-// Get returns the value that a key has at a log index, or nil if it has no
-// record then. ok is false if the cache does not know. Do not modify the value.
-func (c *Cache) Get(key []byte, index uint64) (value []byte, ok bool) {
+// Get returns the value that a key has at a log index, or nil if the cache does
+// not know.
+func (c *Cache) Get(key []byte, index uint64) (r *Record) {
 	group := xxhash.Sum64(key) % groups
 	isOld := false
 
 	c.mu.RLock()
 	if c.lastWrite[group] <= index {
-		value, ok = c.young[string(key)]
-		if !ok {
-			value, isOld = c.old[string(key)]
+		if r = c.young[string(key)]; r == nil {
+			r, isOld = c.old[string(key)]
 		}
 	}
 	c.mu.RUnlock()
 
 	if isOld {
-		c.Add(key, value, index)
+		c.Add(key, r, index)
 	}
-	return value, ok || isOld
+	return r
 }
 
-// Add offers the value that the store has for a key at a log index. nil means
-// that there is no record. The cache may keep the value, so do not modify it.
-func (c *Cache) Add(key, value []byte, index uint64) {
+// Add offers the value that the store has for a key at a log index.
+func (c *Cache) Add(key []byte, r *Record, index uint64) {
 	group := xxhash.Sum64(key) % groups
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if _, isKnown := c.young[string(key)]; !isKnown && c.lastWrite[group] <= index {
-		c.addLocked(string(key), value)
+		c.addLocked(string(key), r)
 	}
 }
 
-func (c *Cache) addLocked(key string, value []byte) {
-	size := len(key) + len(value) + entryOverhead
+func (c *Cache) addLocked(key string, r *Record) {
+	size := sizeOf(key, r)
 	if size > c.limit {
 		return
 	}
 	if c.bytes+size > c.limit {
 		c.old = c.young
-		c.young = map[string][]byte{}
+		c.young = map[string]*Record{}
 		c.bytes = 0
 	}
-	c.young[key] = value
+	c.young[key] = r
 	c.bytes += size
 }
 
@@ -100,7 +121,7 @@ func (c *Cache) Write(writes iter.Seq2[string, []byte], index uint64, commit fun
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		c.old = nil
-		c.young = map[string][]byte{}
+		c.young = map[string]*Record{}
 		c.bytes = 0
 	}
 	return err
@@ -114,9 +135,9 @@ func (c *Cache) replace(writes iter.Seq2[string, []byte], index uint64) {
 		c.lastWrite[xxhash.Sum64String(key)%groups] = index
 		delete(c.old, key)
 		if before, ok := c.young[key]; ok {
-			c.bytes -= len(key) + len(before) + entryOverhead
+			c.bytes -= sizeOf(key, before)
 			delete(c.young, key)
-			c.addLocked(key, bytes.Clone(value))
+			c.addLocked(key, &Record{Value: bytes.Clone(value)})
 		}
 	}
 }

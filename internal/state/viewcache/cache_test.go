@@ -13,7 +13,7 @@ import (
 // TestCache: a reader at any index gets the value of that index or nothing. The
 // cache stays within its size, and keeps no value that was replaced.
 func TestCache(t *testing.T) {
-	const maxBytes = 3000
+	const maxBytes = 12_000
 	random := randomized.Rand(t)
 	c := New(maxBytes)
 	history := [][40][]byte{{}} // the values of all keys, by index
@@ -31,8 +31,8 @@ func TestCache(t *testing.T) {
 			}
 			// The test is only about what a failure leaves in the cache.
 			_ = c.Write(maps.All(map[string][]byte{string(key): next[n]}), uint64(newest+1), func() error {
-				if got, ok := c.Get(key, uint64(newest)); ok {
-					t.Fatalf("key %s has the value %q during its commit", key, got)
+				if got := c.Get(key, uint64(newest)); got != nil {
+					t.Fatalf("key %s has the value %q during its commit", key, got.Value)
 				}
 				if random.IntN(30) == 0 {
 					return errors.New("the disk has failed")
@@ -42,25 +42,25 @@ func TestCache(t *testing.T) {
 			})
 		} else {
 			index := max(0, newest-random.IntN(20))
-			got, ok := c.Get(key, uint64(index))
+			got := c.Get(key, uint64(index))
 			want := history[index][n]
 			switch {
-			case !ok:
-				c.Add(key, want, uint64(index))
-			case bytes.Equal(got, want):
+			case got == nil:
+				c.Add(key, &Record{Value: want}, uint64(index))
+			case bytes.Equal(got.Value, want):
 				hits++
 			default:
-				t.Fatalf("key %s at index %d: got %q, want %q", key, index, got, want)
+				t.Fatalf("key %s at index %d: got %q, want %q", key, index, got.Value, want)
 			}
 		}
 
 		size := 0
-		for _, generation := range []map[string][]byte{c.young, c.old} {
-			if value, ok := generation[string(key)]; ok && !bytes.Equal(value, history[len(history)-1][n]) {
-				t.Fatalf("key %s still has the value %q", key, value)
+		for _, generation := range []map[string]*Record{c.young, c.old} {
+			if r, ok := generation[string(key)]; ok && !bytes.Equal(r.Value, history[len(history)-1][n]) {
+				t.Fatalf("key %s still has the value %q", key, r.Value)
 			}
-			for k, value := range generation {
-				size += len(k) + len(value) + entryOverhead
+			for k, r := range generation {
+				size += sizeOf(k, r)
 			}
 		}
 		if size > maxBytes {
