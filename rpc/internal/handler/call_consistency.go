@@ -24,8 +24,7 @@ const catchUpTimeout = 10 * time.Second
 // for in its metadata: a consistency level, or the newest log index that the
 // caller has seen. It returns nil if the call need not wait.
 func (s *Service) requiredState(ctx context.Context) (wait func(context.Context) error, err error) {
-	md, _ := metadata.FromIncomingContext(ctx)
-	switch level := firstValue(md, consistencyKey); level {
+	switch level := firstValue(ctx, consistencyKey); level {
 	case "local":
 		return nil, nil
 	case "linearizable":
@@ -35,7 +34,7 @@ func (s *Service) requiredState(ctx context.Context) (wait func(context.Context)
 		return nil, grpcerr.Invalid(consistencyKey, "is neither linearizable nor local")
 	}
 
-	text := firstValue(md, indexKey)
+	text := firstValue(ctx, indexKey)
 	if text == "" {
 		return nil, nil
 	}
@@ -129,8 +128,10 @@ func withCatchUpTimeout(ctx context.Context, wait func(context.Context) error) e
 	return err
 }
 
-func firstValue(md metadata.MD, key string) string {
-	if v := md.Get(key); len(v) > 0 {
+// firstValue returns a value of the metadata of a call, without the cost of
+// copying all of it.
+func firstValue(ctx context.Context, key string) string {
+	if v := metadata.ValueFromIncomingContext(ctx, key); len(v) > 0 {
 		return v[0]
 	}
 	return ""

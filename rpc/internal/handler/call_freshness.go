@@ -3,8 +3,6 @@ package handler
 import (
 	"context"
 
-	"google.golang.org/grpc/metadata"
-
 	"example.com/chat/rpc/chatpb"
 )
 
@@ -52,7 +50,6 @@ func (s *Service) isFreshEnough(ctx context.Context, method string) bool {
 	case freshness == Isolated:
 		return true // like a node that has lost its leader while it ran
 	default:
-		md, _ := metadata.FromIncomingContext(ctx)
-		return firstValue(md, consistencyKey) == "local"
+		return firstValue(ctx, consistencyKey) == "local"
 	}
 }
