@@ -21,7 +21,14 @@ type sharedReads struct {
 	snapshots viewcache.Snapshots[fsmpb.Meta]
 }
 
-func newSharedReads() *sharedReads { return &sharedReads{records: viewcache.New(viewCacheBytes)} }
+func newSharedReads() *sharedReads {
+	return &sharedReads{records: viewcache.New(viewCacheBytes, isReadSoon)}
+}
+
+// isReadSoon reports whether views usually read a record after it was written.
+// A message or a read marker changes its room or its member, and its delivery
+// reads these records on every node.
+func isReadSoon(key string) bool { return key[0] == keyRoom || key[0] == keyMember }
 
 // commit writes a batch to the store. dirty has its cached records, and meta is
 // its Meta record, which must not change afterwards.

@@ -25,7 +25,7 @@ func TestSharedReads(t *testing.T) {
 		cacheBytes := []int{viewCacheBytes, 20_000}[seed%2]
 		h := newHarness(t)
 		g := statetest.NewGenerator(seed)
-		h.state.shared.records = viewcache.New(cacheBytes)
+		h.state.shared.records = viewcache.New(cacheBytes, isReadSoon)
 		stopSharing := h.state.ShareSnapshots()
 
 		// The readers get all keys that have ever had a record, and those that
@@ -174,6 +174,23 @@ func TestSharedReads_Store(t *testing.T) {
 		if active, err := v.SessionActive(alice); !active || err != nil || (reads.n > 0) != wantReads {
 			t.Errorf("view %d: got %t, %v after %d reads", i, active, err, reads.n)
 		}
+	}
+}
+
+// TestSharedReads_Written: views get a room and a member that a command has just
+// written without the store, and decode them once.
+func TestSharedReads_Written(t *testing.T) {
+	h := newHarness(t)
+	alice := h.addUser("alice")
+	room := h.mustApply(alice, &CreateRoom{Name: "lobby"}).Room
+
+	v := h.newView()
+	reads := &readCounter{Reader: v.store}
+	v.store = reads
+	_, _, rejection := v.membership(alice.Account, room)
+	allocations := testing.AllocsPerRun(10, func() { v.membership(alice.Account, room) })
+	if rejection != nil || reads.n > 0 || allocations > 0 {
+		t.Errorf("got %v after %d reads, and then %v allocations", rejection, reads.n, allocations)
 	}
 }
 

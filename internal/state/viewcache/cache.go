@@ -53,7 +53,8 @@ func sizeOf(key string, r *Record) int {
 // When that is full, it becomes the old one, and the records of the previous
 // old generation are dropped.
 type Cache struct {
-	limit int // of bytes
+	limit      int // of bytes
+	isReadSoon func(key string) bool
 
 	mu         sync.RWMutex // guards the fields below
 	young, old map[string]*Record
@@ -61,8 +62,11 @@ type Cache struct {
 	lastWrite  [groups]uint64 // log index, by the hash of the key
 }
 
-// New returns an empty cache that holds about maxBytes at most.
-func New(maxBytes int) *Cache { return &Cache{limit: maxBytes / 2, young: map[string]*Record{}} }
+// New returns an empty cache that holds about maxBytes at most. A write adds
+// the keys for which isReadSoon is true. Other keys wait for their first read.
+func New(maxBytes int, isReadSoon func(key string) bool) *Cache {
+	return &Cache{limit: maxBytes / 2, isReadSoon: isReadSoon, young: map[string]*Record{}}
+}
 
 // Get returns the value that a key has at a log index, or nil if the cache does
 // not know.
@@ -127,16 +131,19 @@ func (c *Cache) Write(writes iter.Seq2[string, []byte], index uint64, commit fun
 	return err
 }
 
-// replace changes the records that are in the cache, and adds no others.
+// replace gives the cache the new values.
 func (c *Cache) replace(writes iter.Seq2[string, []byte], index uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for key, value := range writes {
 		c.lastWrite[xxhash.Sum64String(key)%groups] = index
 		delete(c.old, key)
-		if before, ok := c.young[key]; ok {
+		before, isKnown := c.young[key]
+		if isKnown {
 			c.bytes -= sizeOf(key, before)
 			delete(c.young, key)
+		}
+		if isKnown || c.isReadSoon(key) {
 			c.addLocked(key, &Record{Value: bytes.Clone(value)})
 		}
 	}

@@ -15,7 +15,7 @@ import (
 func TestCache(t *testing.T) {
 	const maxBytes = 12_000
 	random := randomized.Rand(t)
-	c := New(maxBytes)
+	c := New(maxBytes, func(key string) bool { return len(key) == 1 })
 	history := [][40][]byte{{}} // the values of all keys, by index
 	hits := 0
 

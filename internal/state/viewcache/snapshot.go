@@ -1,6 +1,7 @@
 package viewcache
 
 import (
+	"errors"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -8,21 +9,25 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 )
 
-// maxSharingTime is the time after which Snapshots gives up a snapshot even
-// without a commit. The purge of deleted text waits until no old snapshot is
-// open.
-const maxSharingTime = 50 * time.Millisecond
+// maxSharingTime is the longest time for which Snapshots keeps a snapshot. The
+// purge of deleted text waits until no old snapshot is open.
+const maxSharingTime = 100 * time.Millisecond
 
-// Snapshots lets the views between two commits use one Pebble snapshot. Pebble
-// looks for a compaction whenever its oldest snapshot is closed, and that costs
-// more than the reads of a typical view. M describes a version of the store.
-// Snapshots is safe for concurrent use, and its zero value shares nothing.
+// Snapshots lets the views between two commits use one Pebble snapshot. M
+// describes a version of the store. Snapshots is safe for concurrent use, and its
+// zero value shares nothing.
+//
+// Pebble looks for a compaction whenever its oldest snapshot is closed, and that
+// costs more than the reads of a typical view. So one snapshot stays open while
+// the later ones come and go.
 type Snapshots[M any] struct {
-	mu       sync.Mutex   // guards the fields below
-	meta     *M           // nil during a commit, and before the first one
-	isShared bool         // see Share
-	newest   *Snapshot[M] // has meta; may be nil
-	expiry   *time.Timer  // releases newest; nil before the first one
+	mu         sync.Mutex   // guards the fields below
+	meta       *M           // nil during a commit, and before the first one
+	isShared   bool         // see Share
+	newest     *Snapshot[M] // has all commits that have returned; may be nil
+	oldest     *Snapshot[M] // may be nil
+	oldestTime time.Time
+	expiry     *time.Timer // releases newest and oldest; nil before the first one
 }
 
 // Snapshot is a Pebble snapshot that several views can use.
@@ -49,36 +54,26 @@ func (s *Snapshots[M]) Share() (stop func() error) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		s.isShared = false
-		return s.releaseNewestLocked()
+		return s.releaseLocked()
 	}
 }
 
 // Commit calls commit, which must change the store to the version meta, and
-// returns its error. Only one Commit may run at a time.
+// returns its error. Meanwhile, views still use the snapshot of the previous
+// version. Only one Commit may run at a time.
 func (s *Snapshots[M]) Commit(meta *M, commit func() error) error {
-	if err := s.setMeta(nil); err != nil {
-		return err
-	}
-	if err := commit(); err != nil {
-		return err
-	}
-	return s.setMeta(meta)
-}
+	s.mu.Lock()
+	s.meta = nil
+	s.mu.Unlock()
 
-func (s *Snapshots[M]) setMeta(meta *M) error {
+	err := commit()
+
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.meta = meta
-	return s.releaseNewestLocked()
-}
-
-func (s *Snapshots[M]) releaseNewestLocked() error {
-	old := s.newest
-	s.newest = nil
-	if old == nil {
-		return nil
+	if err == nil {
+		s.meta = meta
 	}
-	return old.Release()
+	return errors.Join(err, replace(&s.newest, nil))
 }
 
 // Use returns a snapshot with all commits that have returned. The caller must
@@ -99,8 +94,14 @@ func (s *Snapshots[M]) Use(db *pebble.DB) *Snapshot[M] {
 }
 
 func (s *Snapshots[M]) keepLocked(newest *Snapshot[M]) {
-	newest.users.Add(1)
-	s.newest = newest
+	// Pebble's snapshots close without an error.
+	_ = replace(&s.newest, newest)
+	if s.oldest != nil && time.Since(s.oldestTime) < maxSharingTime/2 {
+		return
+	}
+
+	_ = replace(&s.oldest, newest)
+	s.oldestTime = time.Now()
 	if s.expiry != nil {
 		s.expiry.Reset(maxSharingTime)
 		return
@@ -108,6 +109,25 @@ func (s *Snapshots[M]) keepLocked(newest *Snapshot[M]) {
 	s.expiry = time.AfterFunc(maxSharingTime, func() {
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		_ = s.releaseNewestLocked() // Pebble's snapshots close without an error
+		_ = s.releaseLocked()
 	})
+}
+
+func (s *Snapshots[M]) releaseLocked() error {
+	return errors.Join(replace(&s.newest, nil), replace(&s.oldest, nil))
+}
+
+// replace makes a field a user of the snapshot next, instead of its former one.
+// Both may be nil.
+func replace[M any](field **Snapshot[M], next *Snapshot[M]) error {
+	former := *field
+	*field = next
+	if next != nil {
+		next.users.Add(1)
+	}
+
+	if former == nil {
+		return nil
+	}
+	return former.Release()
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// TestSnapshots: views share a snapshot until a commit begins or some time has
+// TestSnapshots: views share a snapshot until a commit returns or some time has
 // passed, and no snapshot stays open.
 func TestSnapshots(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -25,21 +25,31 @@ func TestSnapshots(t *testing.T) {
 			return snapshot
 		}
 
-		for version := range 2 {
+		var previous *Snapshot[int]
+		oldestSince := map[pebble.SeqNum]time.Time{}
+		for version := range 30 {
 			failure := s.Commit(&version, func() error {
-				if use().Meta != nil {
-					t.Error("a snapshot during a commit has a version")
+				if during := use(); during != previous && during.Meta != nil {
+					t.Error("a new snapshot during a commit has a version")
 				}
-				return nil
+				return db.Set([]byte("key"), nil, nil)
 			})
-			first := use()
-			second := use()
-			if failure != nil || first != second || *first.Meta != version {
+			previous = use()
+			if failure != nil || use() != previous || *previous.Meta != version {
 				t.Errorf("version %d is not shared: %v", version, failure)
 			}
+
+			open := db.Metrics().Snapshots
+			if _, ok := oldestSince[open.EarliestSeqNum]; !ok {
+				oldestSince[open.EarliestSeqNum] = time.Now()
+			}
+			if age := time.Since(oldestSince[open.EarliestSeqNum]); open.Count > 2 || age > maxSharingTime {
+				t.Errorf("%d snapshots are open, the oldest for %v", open.Count, age)
+			}
+			time.Sleep(maxSharingTime / 10)
 		}
 
-		time.Sleep(2 * maxSharingTime)
+		time.Sleep(maxSharingTime)
 		if open := db.Metrics().Snapshots.Count; open != 0 {
 			t.Errorf("%d snapshots are open", open)
 		}
