@@ -5,7 +5,6 @@ package cursor
 import (
 	"cmp"
 	"encoding/binary"
-	"fmt"
 	"math"
 	"strconv"
 	"strings"
@@ -71,7 +70,12 @@ type Cursor struct {
 
 // String returns the text form that clients store, which is
 // "cluster.index.number". [Parse] reads it.
-func (c Cursor) String() string { return fmt.Sprintf("%s.%d.%d", c.Cluster, c.Index, c.Number) }
+func (c Cursor) String() string {
+	b := append(make([]byte, 0, 64), c.Cluster...) // on the stack; each frame has a cursor
+	b = strconv.AppendUint(append(b, '.'), c.Index, 10)
+	b = strconv.AppendUint(append(b, '.'), uint64(c.Number), 10)
+	return string(b)
+}
 
 // Parse reads the text form of a cursor. It returns [chaterr.ErrBadCursor] if
 // the text is malformed.

@@ -125,8 +125,7 @@ func (s *Service) authenticateCall(ctx context.Context, method string) (context.
 // bearerToken returns the session token in the metadata of a call, and its
 // hash.
 func bearerToken(ctx context.Context) (token string, hash []byte, err error) {
-	md, _ := metadata.FromIncomingContext(ctx)
-	values := md.Get(authorizationKey)
+	values := metadata.ValueFromIncomingContext(ctx, authorizationKey)
 	if len(values) == 0 {
 		return "", nil, chaterr.ErrUnauthenticated
 	}

@@ -38,7 +38,8 @@ var profileSeed = maphash.MakeSeed()
 // change the state. So a node proposes the same profile at most once a minute,
 // and at most profilesPerHour for an account.
 func (s *Service) storeHostProfile(a *state.Account, user Identity) {
-	if user.DisplayName == "" && user.AvatarURI == "" {
+	// Most calls repeat the stored profile, which needs no cleaning.
+	if !a.NeedsHostProfile(&state.SetHostProfile{DisplayName: user.DisplayName, AvatarUri: user.AvatarURI}) {
 		return
 	}
 

@@ -73,11 +73,15 @@ func (s *Service) hasIdentity(ctx context.Context) bool {
 
 // withHostUser authenticates a host user, and adds that caller to a context.
 func (s *Service) withHostUser(ctx context.Context, user Identity, access access) (context.Context, error) {
-	caller, err := s.authenticateHostUser(ctx, user, access)
+	a, err := s.authenticateHostUser(ctx, user, access)
 	if err != nil {
 		return nil, err
 	}
-	ctx, err = s.withCaller(ctx, caller)
+	if a.Kind != state.Guest && !user.Guest { // withCaller would find nothing to add
+		return context.WithValue(ctx, callerKey{}, hostActor(a)), nil
+	}
+
+	ctx, err = s.withCaller(ctx, hostActor(a))
 	if err != nil {
 		return nil, err
 	}
@@ -90,13 +94,13 @@ func (s *Service) withHostUser(ctx context.Context, user Identity, access access
 	return ctx, nil
 }
 
-// authenticateHostUser returns the account and the session of a host user. If
-// necessary, it creates the account.
-func (s *Service) authenticateHostUser(ctx context.Context, user Identity, access access) (state.Actor, error) {
+// authenticateHostUser returns the account of a host user. If necessary, it
+// creates the account.
+func (s *Service) authenticateHostUser(ctx context.Context, user Identity, access access) (state.Account, error) {
 	isApplication := byApplication(ctx)
 	name, err := s.checkHostName(user.ID, isApplication)
 	if err != nil {
-		return state.Actor{}, err
+		return state.Account{}, err
 	}
 	user.ID = name
 
@@ -114,7 +118,7 @@ func (s *Service) authenticateHostUser(ctx context.Context, user Identity, acces
 		}
 		return err
 	}); err != nil {
-		return state.Actor{}, err
+		return state.Account{}, err
 	}
 
 	// The application itself can read as a disabled user.
@@ -122,7 +126,7 @@ func (s *Service) authenticateHostUser(ctx context.Context, user Identity, acces
 	if a.ID == 0 || !hasKind || s.isRegistered(a) || (a.Disabled && !mayBeDisabled) {
 		if user.Guest {
 			if err := s.takeGuestAttempt(ctx); err != nil {
-				return state.Actor{}, err
+				return state.Account{}, err
 			}
 		}
 
@@ -135,12 +139,12 @@ func (s *Service) authenticateHostUser(ctx context.Context, user Identity, acces
 			}
 			return err
 		}); err != nil {
-			return state.Actor{}, err
+			return state.Account{}, err
 		}
 	}
 
 	s.storeHostProfile(&a, user)
-	return hostActor(a), nil
+	return a, nil
 }
 
 func hostActor(a state.Account) state.Actor {
