@@ -29,9 +29,9 @@ function inTurn(...responses) {
   return () => responses.shift();
 }
 
-function reject(reason) {
+function reject(reason, code = "permission_denied") {
   const value = Buffer.from(encode(ErrorInfoSchema, { domain: "chat", reason })).toString("base64");
-  const rejection = { code: "permission_denied", details: [{ type: "google.rpc.ErrorInfo", value }] };
+  const rejection = { code, details: [{ type: "google.rpc.ErrorInfo", value }] };
   return Response.json(rejection, { status: 403 });
 }
 
@@ -117,6 +117,31 @@ test("a mirror does not send its waiting messages as the next user", async (t) =
 
   assert.equal(Send.mock.callCount(), 1);
   assert.deepEqual([mirror.state, mirror.error.reason], ["ended", "UNAUTHENTICATED"]);
+});
+
+test("a failure of GetOwnAccount does not mean that there is no storage key", async (t) => {
+  const storageKey = Uint8Array.of(1, 2, 3);
+  const cases = [
+    ["a key", () => respond(encode(GetOwnAccountResponseSchema, { storageKey })), [storageKey]],
+    ["level 2", working.GetOwnAccount, [new Uint8Array()]],
+    ["the Authorizer's Reject", () => reject("NOT_ALLOWED"), [undefined]],
+    ["the Authorizer's status", () => reject("HOST_REJECTED"), [undefined]],
+    ["a proxy", () => new Response("", { status: 403 }), []],
+    ["an interceptor's error", () => reject("HOST_REJECTED", "unknown"), []],
+    ["another rejection", () => reject("LIMIT"), []],
+  ];
+
+  const ListRooms = () => respond(encode(ListRoomsResponseSchema, { cursor: "c.6.0" }));
+  const load = async ([name, GetOwnAccount]) => {
+    const keys = [];
+    const onStorageKey = (key) => keys.push(key && Uint8Array.from(key));
+    const mirror = new Mirror(newClient({ GetOwnAccount, ListRooms }), { user: "ann", onStorageKey });
+    t.after(() => mirror.close());
+    await new Promise((resolve) => mirror.subscribe(() => mirror.state !== "loading" && resolve()));
+    assert.notEqual(mirror.state, "ended", name);
+    return [name, GetOwnAccount, keys];
+  };
+  assert.deepEqual(await Promise.all(cases.map(load)), cases);
 });
 
 test("a read marker that has failed precedes a mark as unread, and never follows it", async (t) => {

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { beforeEach, test } from "node:test";
 import { decryptBlob, encryptBlob } from "../ui/core/cipher.ts";
 import { removeAbandonedTexts, removeOldPlainTexts, removeTexts } from "../ui/core/texts.ts";
+import { UserData } from "../ui/core/userdata.ts";
 import { UserStore } from "../ui/core/userstore.ts";
 
 const key = new Uint8Array(32).fill(1);
@@ -114,6 +115,19 @@ test("the texts of a user who stays away are removed after 30 days", (t) => {
     assert.equal(Object.keys(localStorage).length, want);
   }
   assert.deepEqual(open(key).keys(), ["outbox"]);
+});
+
+test("a session without its key keeps the old texts of its user", (t) => {
+  t.mock.timers.enable({ apis: ["Date"], now: 1e12 });
+  open(key).setItem("draft 1", "hello");
+  open(otherKey, undefined, "ben").setItem("draft 1", "hello");
+  t.mock.timers.tick(40 * 86_400_000);
+
+  globalThis.addEventListener = () => {};
+  t.after(() => delete globalThis.addEventListener);
+  new UserData("ann", new AbortController().signal).removeOthers();
+  assert.deepEqual(readAll(open(key)), { "draft 1": "hello" });
+  assert.deepEqual(readAll(open(otherKey, undefined, "ben")), {});
 });
 
 test("the plain texts of other users are removed after 30 days", (t) => {

@@ -1,11 +1,11 @@
 import { create } from "@bufbuild/protobuf";
 import type { Client, Subscription } from "../api/client.ts";
-import type { Account, Presence } from "../../gen/raftchat/v1/account_pb.ts";
+import type { Account, GetOwnAccountResponse, Presence } from "../../gen/raftchat/v1/account_pb.ts";
 import type { Event, Signal } from "../../gen/raftchat/v1/event_pb.ts";
 import { TargetSchema, type Message } from "../../gen/raftchat/v1/message_pb.ts";
 import { anySignal } from "../base/abort.ts";
 import { clusterOf } from "../base/cursor.ts";
-import { ChatError, reason } from "../base/errors.ts";
+import { ChatError, isRejectedByApplication, reason } from "../base/errors.ts";
 import { sleep } from "../base/sleep.ts";
 import { CheckpointTracker, hasMoved, hasSurvived, type Checkpoint } from "../transport/checkpoint.ts";
 import type { FailoverTransport } from "../transport/transport.ts";
@@ -215,12 +215,12 @@ export class ClusterFollower {
     const { accounts } = this.#client;
     const [threads = [], own, blocked, isRolledBack] = await Promise.all([
       this.#parts.tasks.retryOptional(() => listThreads(this.#client, "")),
-      this.#parts.tasks.retryOptional(() => accounts.getOwnAccount({})),
+      this.#readOwnAccount(),
       this.#parts.tasks.retryOptional(() => accounts.listBlockedAccounts({})),
       this.#isRolledBack(page),
     ]);
 
-    this.#onStorageKey?.(own?.storageKey);
+    if (own) this.#onStorageKey?.(own.storageKey);
     if (isRolledBack) {
       this.#parts.store.clear();
       this.#status.rollbacks++;
@@ -238,6 +238,20 @@ export class ClusterFollower {
       this.#parts.outbox.restore();
     }
     this.#parts.store.notify();
+  }
+
+  /**
+   * #readOwnAccount returns an empty response if the application denies the call,
+   * and undefined after any other rejection, such as that of a proxy. The account
+   * may then have a storage key, so the storage must not begin to work without one.
+   */
+  async #readOwnAccount(): Promise<Partial<GetOwnAccountResponse> | undefined> {
+    try {
+      return await this.#parts.tasks.retry(() => this.#client.accounts.getOwnAccount({}));
+    } catch (err) {
+      const isDeniedWithStatus = reason(err) === "PERMISSION_DENIED" && isRejectedByApplication(err);
+      return reason(err) === "NOT_ALLOWED" || isDeniedWithStatus ? {} : undefined;
+    }
   }
 
   #isOtherCluster({ cursor }: FirstPage): boolean {

@@ -31,7 +31,8 @@ export interface MirrorOptions {
    * This function receives the key with which the storage can encrypt its items;
    * see GetOwnAccountResponse.storageKey. It is called before the mirror sends the
    * stored items, and again after a restore. The key is undefined if the
-   * application denies GetOwnAccount.
+   * application denies GetOwnAccount. If that call fails in another way, the
+   * function is not called.
    */
   onStorageKey?: (key?: Uint8Array) => void;
 

@@ -128,11 +128,14 @@ export function removeOldPlainTexts(presentUser: string) {
 
 /**
  * removeAbandonedTexts removes the encrypted texts of users who have not come
- * back, and of accounts that are gone. It keeps those of the present key.
+ * back, and of accounts that are gone. It keeps those of the present key, and all
+ * texts of a present user whose key has not arrived.
  */
-export function removeAbandonedTexts(presentKey?: Uint8Array) {
+export function removeAbandonedTexts(presentKey?: Uint8Array, lockedUser?: string) {
   const present = presentKey && hideName(presentKey, "");
   for (const user of usersWithTexts()) {
+    if (user === lockedUser) continue;
+
     for (const standIn of listKeysInUse(user)) {
       const items = itemsAt(`${prefixOf(user)}#${standIn} `);
       const isRecent = (key: string) => today() - Number.parseInt(items.getItem(key)!, 10) <= maxIdleDays;

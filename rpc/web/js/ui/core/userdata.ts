@@ -45,7 +45,7 @@ export class UserData {
 
   /** removeOthers removes the old texts and the plain files that earlier users have left. */
   removeOthers() {
-    removeAbandonedTexts(this.storage.key);
+    removeAbandonedTexts(this.storage.key, this.storage.isLocked ? this.#user : undefined);
     removeOldPlainTexts(this.#user);
     void this.files.removeOthers();
   }
