@@ -96,6 +96,7 @@ func (s plainScan) has(room, seq uint64) bool { return s.owners[place{room, seq}
 // TestEraser_Random mixes random commands with the steps of three erasers, which
 // stand for changing leaders. They restart, and their commands fail. When an
 // erasure is complete, a plain scan must find nothing that the account had.
+// The seeds take turns with the feature levels.
 func TestEraser_Random(t *testing.T) {
 	heavy.Only(t)
 	randomized.Run(t, randomized.Seeds{Count: heavy.Choose(4, 8)}, func(t *testing.T, seed uint64) {
@@ -105,7 +106,8 @@ func TestEraser_Random(t *testing.T) {
 
 func eraseRandomly(t *testing.T, seed uint64) {
 	l, c := newEmptyLeader(t)
-	l.mustApply(&state.RaiseLevel{Level: state.CurrentLevel})
+	level := state.CurrentLevel - uint32(seed%uint64(state.CurrentLevel))
+	l.mustApply(&state.RaiseLevel{Level: level})
 	g := statetest.NewGenerator(seed)
 	var proposals atomic.Int64
 	l.reject = func() bool { return proposals.Add(1)%5 < 2 }
@@ -138,7 +140,7 @@ func eraseRandomly(t *testing.T, seed uint64) {
 		case g.IntN(20) == 0:
 			stepRandomly(t.Context(), erasers[i], g)
 		default:
-			l.applyRandom(g)
+			l.applyRandom(g, level)
 		}
 		compare()
 	}
@@ -162,9 +164,9 @@ func (l *fakeLeader) newErasure(account uint64) *state.AdminDeleteAccount {
 	return &state.AdminDeleteAccount{Name: name, Erase: true}
 }
 
-// applyRandom applies the next command of a generator. It repeats some sends, so
-// that rooms have several pages.
-func (l *fakeLeader) applyRandom(g *statetest.Generator) {
+// applyRandom applies the next command of a generator, unless it needs a higher
+// level. It repeats some sends, so that rooms have several pages.
+func (l *fakeLeader) applyRandom(g *statetest.Generator, level uint32) {
 	account, session, payload := g.Next()
 	times := 1
 	switch payload.(type) {
@@ -177,12 +179,17 @@ func (l *fakeLeader) applyRandom(g *statetest.Generator) {
 	}
 
 	actor := state.Actor{Account: account, Session: session}
+	command := must.Get(state.NewCommand(actor, nil, payload))
+	if state.RequiredLevel(command, level) > level {
+		return
+	}
+
 	for range times {
 		result, err := l.apply(actor, payload)
 		if err != nil {
 			return
 		}
-		g.Learn([]*state.Command{must.Get(state.NewCommand(actor, nil, payload))}, []*state.Result{result})
+		g.Learn([]*state.Command{command}, []*state.Result{result})
 	}
 }
 
