@@ -15,6 +15,7 @@ type SearchRoom struct {
 	ID          uint64
 	First, Last uint64 // numbers of messages; there are none if First > Last
 	FirstRoot   uint64 // first message whose thread is readable; it may have expired
+	LastIndex   uint64 // log index of the last event; no message is newer
 
 	importedSeq uint64 // last imported message
 	activeUntil uint64 // log index of the last event, or of the archiving if that is earlier
@@ -26,6 +27,7 @@ func newSearchRoom(id uint64, rec *fsmpb.Room, m *fsmpb.Member) SearchRoom {
 		r.FirstRoot = m.JoinedSeq + 1
 	}
 
+	r.LastIndex = rec.LastIndex
 	r.importedSeq = rec.ImportedSeq
 	r.activeUntil = rec.LastIndex
 	if m.Archived {

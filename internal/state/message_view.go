@@ -222,6 +222,30 @@ func (v *View) Messages(
 	return 0, v.err
 }
 
+// ListedMessage returns one message as [View.Messages] would, or false if that
+// list omits it. m is the record of the message if the caller has read it in this
+// view, and otherwise nil. Errors are in [View.Err].
+//
+// A list seeks in each table of the store, and a large state has more tables. So
+// this method is cheaper than a list of one message.
+func (v *View) ListedMessage(account, room, seq uint64, m *MessageRecord) (Message, bool) {
+	a, rejection := v.access(account, room)
+	if rejection != nil || seq < a.firstReadable() || v.isHidden(account, room, seq) {
+		return Message{}, false
+	}
+
+	if m == nil {
+		m = v.message(room, seq)
+	}
+	if m == nil || v.cachedBlocks(account).Has(m.Sender) {
+		return Message{}, false
+	}
+
+	out := newMessage(room, seq, m, v.accountName)
+	out.OwnReactions = v.ownReactions(account, room, seq, m)
+	return out, v.err == nil
+}
+
 // HasHiddenMessages reports whether an account has hidden any message.
 func (v *View) HasHiddenMessages(account uint64) (bool, error) {
 	return v.hasHidden(account), v.err

@@ -7,9 +7,13 @@
 package search
 
 import (
+	"cmp"
 	"container/heap"
 	"math"
+	"slices"
 	"sort"
+
+	"google.golang.org/protobuf/proto"
 
 	"example.com/chat/internal/state"
 	"example.com/chat/rpc/internal/text"
@@ -47,6 +51,10 @@ const (
 	// work.
 	minSkip, maxSkip = 4 * state.BlockSize, 1024 * state.BlockSize
 )
+
+// maxKeptBytes limits the stored size of the matches that a page keeps in memory.
+// It reads further matches again when it is their turn.
+const maxKeptBytes = 1 << 20
 
 // Query selects the messages that meet all its conditions.
 type Query struct {
@@ -91,9 +99,13 @@ type pageSearch struct {
 	hashes []uint32 // of the words and the sender; nil if no block can be skipped
 	yield  func(state.Message) bool
 
+	unopened []state.SearchRoom // the room with the newest event first
+
 	steps      stepHeap
+	isFull     bool   // yield has returned false
 	budget     int    // remaining work
 	extensions int    // remaining; see maxExtensions
+	keptBytes  int    // see maxKeptBytes
 	words      []byte // memory for foldMessage
 }
 
@@ -113,14 +125,13 @@ func ReadPage(v *state.View, q Query, from Cursor, yield func(state.Message) boo
 	if v.HasWords(new(Rules)) {
 		s.hashes = q.hashes()
 	}
-	for _, room := range rooms {
-		if q.AllowedRooms == nil || q.AllowedRooms[room.ID] {
-			s.addRoom(room)
-		}
-	}
+	isDenied := func(r state.SearchRoom) bool { return q.AllowedRooms != nil && !q.AllowedRooms[r.ID] }
+	s.unopened = slices.DeleteFunc(rooms, isDenied)
+	slices.SortFunc(s.unopened, func(a, b state.SearchRoom) int { return cmp.Compare(b.LastIndex, a.LastIndex) })
 
-	s.budget = pageBudget + roomBudget*len(s.steps)
+	s.budget = pageBudget
 	s.extensions = maxExtensions
+	s.openRooms()
 	for len(s.steps) > 0 && v.Err() == nil {
 		s.extendBudget()
 		// All steps with the first key run regardless of the budget, so that
@@ -129,6 +140,7 @@ func ReadPage(v *state.View, q Query, from Cursor, yield func(state.Message) boo
 			break
 		}
 		heap.Pop(&s.steps).(step).run()
+		s.openRooms()
 	}
 
 	if len(s.steps) == 0 {
@@ -136,6 +148,21 @@ func ReadPage(v *state.View, q Query, from Cursor, yield func(state.Message) boo
 	}
 	from.Key = s.steps[0].key
 	return from, v.Err()
+}
+
+// openRooms adds the first steps of all rooms that may have a message before the
+// next step. A page thus reads nothing in the rooms that it does not reach.
+func (s *pageSearch) openRooms() {
+	for len(s.unopened) > 0 && (len(s.steps) == 0 || s.unopened[0].LastIndex >= s.steps[0].key.Position.Index) {
+		budget := s.budget
+		steps := len(s.steps)
+		s.addRoom(s.unopened[0])
+		s.unopened = s.unopened[1:]
+
+		if !s.isFull {
+			s.budget = budget + roomBudget*(len(s.steps)-steps)
+		}
+	}
 }
 
 // extendBudget gives the page more work if its budget is used up, and it may
@@ -167,16 +194,29 @@ func (s *pageSearch) addRoom(room state.SearchRoom) {
 		wasSearched := s.from.isAfterRecent() && seq >= firstRecent && p.Index >= s.from.Since
 		return wasSearched || timeMS >= s.EndMS || SortKey{p, room.ID, seq, 0}.compare(s.from.Key) > 0
 	}
-	last := room.Last
-	if last >= room.FirstRoot && isTooNew(last) {
-		oldEnough := sort.Search(int(last-room.FirstRoot), func(i int) bool {
-			return isTooNew(room.FirstRoot + uint64(i))
-		})
-		last = room.FirstRoot - 1 + uint64(oldEnough)
-	}
+	last := s.findStart(room, isTooNew)
 
 	s.addMessages(source{SearchRoom: room}, last, firstStepSize)
 	s.addThreads(room, state.Roots{First: last + 1, Last: last}, minSkip)
+}
+
+// findStart returns the number of the last message of a room that is not too new
+// for the page. The cursor names that message in the room in which the previous
+// page ended, but a caller can forge it.
+func (s *pageSearch) findStart(room state.SearchRoom, isTooNew func(seq uint64) bool) uint64 {
+	named := s.from.Key.Seq
+	isInRoom := s.from.Key.Room == room.ID && room.FirstRoot <= named && named < room.Last
+	switch {
+	case isInRoom && !isTooNew(named) && isTooNew(named+1):
+		return named
+	case room.Last < room.FirstRoot || !isTooNew(room.Last):
+		return room.Last
+	}
+
+	oldEnough := sort.Search(int(room.Last-room.FirstRoot), func(i int) bool {
+		return isTooNew(room.FirstRoot + uint64(i))
+	})
+	return room.FirstRoot - 1 + uint64(oldEnough)
 }
 
 // addThreads adds a step for the threads whose root messages have sequence
@@ -272,7 +312,8 @@ func (s *pageSearch) readMessages(r source, last, count uint64) {
 	s.view.MessageRecords(r.ID, first, last, func(seq uint64, m *state.MessageRecord, bytes int) bool {
 		if s.matches(m) {
 			key := r.sortKey(state.Position{Index: m.Index, Number: m.Number}, seq)
-			s.addStep(step{key, func() { s.yieldMessage(r.ID, seq) }})
+			kept := s.keep(m, bytes)
+			s.addStep(step{key, func() { s.yieldMessage(r.ID, seq, kept) }})
 		}
 		first = seq
 		s.budget -= messageCost(bytes)
@@ -298,19 +339,25 @@ func (s *pageSearch) skipBlocks(room state.SearchRoom, last, count uint64) (next
 	return next
 }
 
-// yieldMessage passes a match to s.yield. It reads the match as a list of
-// messages does, and thus omits hidden messages and the messages of blocked
-// accounts.
-func (s *pageSearch) yieldMessage(room, seq uint64) {
+// keep returns a copy of a match, or nil if the page has kept too many.
+func (s *pageSearch) keep(m *state.MessageRecord, bytes int) *state.MessageRecord {
+	s.keptBytes += bytes
+	if s.keptBytes > maxKeptBytes {
+		return nil
+	}
+	return proto.CloneOf(m)
+}
+
+// yieldMessage passes a match to s.yield. Like a list of messages, it omits
+// hidden messages and the messages of blocked accounts. kept may be nil.
+func (s *pageSearch) yieldMessage(room, seq uint64, kept *state.MessageRecord) {
 	s.budget -= 4 * lookupCost
-	// A rejection only omits the message, and the view keeps all other errors.
-	_, _ = s.view.Messages(s.Account, room, seq, seq, state.AllMessages, false, 1, func(m state.Message) bool {
-		if !s.yield(m) {
-			s.budget = 0
-			s.extensions = 0
-		}
-		return true
-	})
+	m, isListed := s.view.ListedMessage(s.Account, room, seq, kept)
+	if isListed && !s.yield(m) {
+		s.isFull = true
+		s.budget = 0
+		s.extensions = 0
+	}
 }
 
 func messageCost(bytes int) int { return 1 + bytes/bytesPerUnit }
