@@ -10,6 +10,10 @@ import (
 	"example.com/chat/rpc/chatpb"
 )
 
+// Each page of a search has to look into all rooms of its user. So a page asks for
+// as many results as the earlier pages had together, within these limits.
+const minSearchPage, maxSearchPage = 50, 500
+
 // SearchQuery restricts a search. The zero value selects all messages that this
 // user can read.
 type SearchQuery struct {
@@ -42,8 +46,19 @@ type SearchQuery struct {
 // Errors: those of [Client.History] if [SearchQuery.In] is set.
 func (c *Client) Search(ctx context.Context, words string, q SearchQuery) iter.Seq2[Message, error] {
 	ctx = c.bindLogin(ctx)
-	return listPages(ctx, func(token string) ([]*chatpb.Message, string, error) {
+	return func(yield func(Message, error) bool) {
+		listPages(ctx, c.searchPages(ctx, words, q), toMessage)(yield)
+	}
+}
+
+// searchPages returns a function that reads one page of a search after the other.
+func (c *Client) searchPages(
+	ctx context.Context, words string, q SearchQuery,
+) func(token string) ([]*chatpb.Message, string, error) {
+	found := 0
+	return func(token string) ([]*chatpb.Message, string, error) {
 		req := &chatpb.SearchMessagesRequest{Words: words, Sender: q.Sender, PageToken: token}
+		req.PageSize = int32(min(max(found, minSearchPage), maxSearchPage))
 		if q.In != (Target{}) {
 			req.Target = q.In.proto()
 		}
@@ -55,6 +70,7 @@ func (c *Client) Search(ctx context.Context, words string, q SearchQuery) iter.S
 		}
 
 		resp, err := callUnary(ctx, c, chatpb.NewMessageServiceClient, chatpb.MessageServiceClient.SearchMessages, req)
+		found += len(resp.GetMessages())
 		return resp.GetMessages(), resp.GetNextPageToken(), err
-	}, toMessage)
+	}
 }
