@@ -356,9 +356,6 @@ func (r *RaftTransport) recordResult(id raft.ServerID, err error) error {
 // failed during that time, the cluster could not commit, although a quorum was
 // healthy.
 func (r *RaftTransport) waitReachable(id raft.ServerID, term uint64) {
-	ticker := time.NewTicker(100 * time.Millisecond)
-	defer ticker.Stop()
-
 	for {
 		r.mu.Lock()
 		reachable := r.unreachable[id]
@@ -372,7 +369,7 @@ func (r *RaftTransport) waitReachable(id raft.ServerID, term uint64) {
 
 		select {
 		case <-reachable:
-		case <-ticker.C:
+		case <-time.After(100 * time.Millisecond):
 		}
 	}
 }

@@ -40,10 +40,10 @@ var reconnectParams = grpc.ConnectParams{
 // The sizes of the flow control windows, in bytes. They are static, because
 // gRPC would otherwise estimate them by sending a ping after received data. The
 // node has to respond to each ping, which is half of its work when data arrives
-// in small amounts.
+// in small amounts. The servers that only other nodes call use them, too.
 const (
-	streamWindow = 1 << 20
-	connWindow   = 4 << 20
+	StreamWindow = 1 << 20
+	ConnWindow   = 4 << 20
 )
 
 // New returns a client connection to addr, which connects at the first call.
@@ -68,8 +68,8 @@ func New(
 		grpc.WithTransportCredentials(creds),
 		grpc.WithContextDialer(dial),
 		grpccodec.DialOption(),
-		grpc.WithStaticStreamWindowSize(streamWindow),
-		grpc.WithStaticConnWindowSize(connWindow),
+		grpc.WithStaticStreamWindowSize(StreamWindow),
+		grpc.WithStaticConnWindowSize(ConnWindow),
 		grpc.WithConnectParams(reconnectParams),
 		grpc.WithIdleTimeout(idleTimeout),
 		grpc.WithDisableServiceConfig(),

@@ -20,6 +20,7 @@ import (
 
 	"example.com/chat/internal/base/connlimit"
 	"example.com/chat/internal/base/grpccodec"
+	"example.com/chat/internal/base/grpcdial"
 	"example.com/chat/internal/base/limit"
 	"example.com/chat/internal/peer/nodeinfo"
 )
@@ -169,8 +170,8 @@ func (e *Endpoint) ensureSocketServer() *socketServer {
 		grpc.MaxHeaderListSize(4<<10),
 		grpc.MaxRecvMsgSize(2*maxFrameSize),
 		grpc.MaxConcurrentStreams(256),
-		grpc.StaticStreamWindowSize(1<<20),
-		grpc.StaticConnWindowSize(4<<20),
+		grpc.StaticStreamWindowSize(grpcdial.StreamWindow),
+		grpc.StaticConnWindowSize(grpcdial.ConnWindow),
 		grpc.KeepaliveParams(keepalive.ServerParameters{MaxConnectionIdle: 2 * IdleTimeout}),
 	)
 	e.Register(server)
