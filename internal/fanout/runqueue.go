@@ -3,6 +3,8 @@ package fanout
 import (
 	"runtime"
 	"sync"
+
+	"example.com/chat/internal/base/stack"
 )
 
 // functionsPerGoroutine is the number of functions after which a goroutine of a
@@ -54,6 +56,7 @@ func (q *RunQueue) run() {
 		q.ensureSpareLocked()
 
 		q.mu.Unlock()
+		stack.Grow()
 		f()
 		q.mu.Lock()
 	}

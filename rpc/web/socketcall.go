@@ -19,6 +19,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 
+	"example.com/chat/internal/base/stack"
 	"example.com/chat/rpc/chatpb"
 	"example.com/chat/rpc/internal/guard"
 	"example.com/chat/rpc/internal/httpcall"
@@ -180,6 +181,7 @@ func (c *socketCall) run() {
 
 	var err error
 	if c.method.unary != nil {
+		stack.Grow()
 		answer, err = c.runUnary()
 	} else {
 		err = c.runSubscription()

@@ -28,6 +28,7 @@ import (
 	"example.com/chat/fsm/internal/replica/rafttransport"
 	"example.com/chat/fsm/internal/store"
 	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/base/stack"
 	"example.com/chat/internal/base/zaplog"
 	"example.com/chat/internal/peer/nodeinfo"
 )
@@ -324,7 +325,10 @@ func (r *Replica) spawn(f func()) bool {
 	if r.closed {
 		return false
 	}
-	r.goroutines.Go(f)
+	r.goroutines.Go(func() {
+		stack.Grow() // most of them send one message
+		f()
+	})
 	return true
 }
 
