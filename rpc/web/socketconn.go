@@ -39,6 +39,11 @@ const (
 	// throughout that data, a client on a slow link responds while it reads.
 	pingBytes = 16 << 10
 
+	// earlyPingSilence is the silence of a client after which a ping joins the
+	// next write. A subscription has a heartbeat before the ping would be due, so
+	// its pings need no writes of their own.
+	earlyPingSilence = guard.PingInterval * 3 / 4
+
 	// pongWaits is the number of parts into which the wait for a pong is
 	// divided. If the process is paused, each deadline passes although the pong
 	// has arrived. Such a pause uses up only one part.
@@ -348,18 +353,26 @@ func (c *socketConn) writeLocked(data []byte) error {
 
 // writeFrame writes a frame of at most pingBytes, after a ping if one is due.
 func (c *socketConn) writeFrame(frame []byte) error {
-	if bytes.Equal(frame, pingFrame) {
+	data := frame
+	hasPing := bytes.Equal(frame, pingFrame)
+	if !hasPing && c.isPingDue(len(frame)) {
+		data = slices.Concat(pingFrame, frame)
+		hasPing = true
+	}
+	if hasPing {
 		c.duePongs.Add(1)
 		c.bytesSincePing = 0
-	} else if c.bytesSincePing+len(frame) > pingBytes {
-		if err := c.writeFrame(pingFrame); err != nil {
-			return err
-		}
 	}
 
-	c.bytesSincePing += len(frame)
-	_, err := c.conn.Write(frame)
+	c.bytesSincePing += len(data)
+	_, err := c.conn.Write(data)
 	return err
+}
+
+// isPingDue reports whether a ping must precede a frame of this size.
+func (c *socketConn) isPingDue(size int) bool {
+	isSilent := c.duePongs.Load() == 0 && c.silence() > earlyPingSilence
+	return isSilent || c.bytesSincePing+size > pingBytes
 }
 
 // extendWriteDeadline gives the current write, or the next one, writeTimeout

@@ -6,11 +6,13 @@ import (
 	"net"
 	"os"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/alecthomas/assert/v2"
+	"github.com/gobwas/ws"
 	"github.com/gobwas/ws/wsutil"
 	"google.golang.org/protobuf/proto"
 
@@ -42,7 +44,7 @@ func openPingedSocket(t *testing.T, network *simnet.Net, onRead func() error) pi
 		reader = bufio.NewReader(hookedReader{reader, onRead})
 	}
 	s := pingedSocket{
-		socketConn: &socketConn{conn: conn, reader: reader, writeSlot: make(chan struct{}, 1)},
+		socketConn: &socketConn{conn: conn, reader: reader, openTime: time.Now(), writeSlot: make(chan struct{}, 1)},
 		client:     client,
 		ended:      make(chan error, 1),
 	}
@@ -150,6 +152,51 @@ func TestSocketConn_Pauses(t *testing.T) {
 			})
 		})
 	}
+}
+
+// countedWrites is a connection that counts its writes.
+type countedWrites struct {
+	net.Conn
+	writes atomic.Int32
+}
+
+func (c *countedWrites) Write(p []byte) (int, error) {
+	c.writes.Add(1)
+	return c.Conn.Write(p)
+}
+
+// The pings for a client that receives heartbeats need no writes of their own.
+func TestSocketConn_PingsJoinWrites(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		node, client := net.Pipe()
+		conn := &countedWrites{Conn: node}
+		s := &socketConn{conn: conn, reader: bufio.NewReader(conn), openTime: time.Now(), writeSlot: make(chan struct{}, 1)}
+		defer s.drop()
+		go func() { _, _ = s.read() }() // until the drop
+
+		pongs := &countedWrites{Conn: client}
+		go func() {
+			buffered := bufio.NewReader(client)
+			for {
+				frame, err := ws.ReadFrame(buffered)
+				if err != nil {
+					return
+				}
+				if frame.Header.OpCode == ws.OpPing {
+					_, _ = pongs.Write(ws.MustCompileFrame(ws.MaskFrame(ws.NewPongFrame(nil)))) // fails after the drop
+				}
+			}
+		}()
+
+		const heartbeats = 40
+		for range heartbeats {
+			time.Sleep(4900 * time.Millisecond)
+			assert.NoError(t, s.write(fragment([]byte("heartbeat")), nil))
+		}
+		synctest.Wait()
+		assert.Equal(t, heartbeats, conn.writes.Load())
+		assert.Equal(t, heartbeats/4, pongs.writes.Load())
+	})
 }
 
 // A write that begins late and then blocks must not delay the end of a socket.
