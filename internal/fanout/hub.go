@@ -48,6 +48,7 @@ type Hub struct {
 	// own queue, so that other rooms do not wait for thousands of writes.
 	resumed, crowds RunQueue
 
+	createTime    time.Time     // the beginning of the first slot
 	endedSessions atomic.Uint64 // so far; see [Batch.Convert]
 
 	// mu guards the fields below. It also guards the fields from rooms to
@@ -67,6 +68,7 @@ type Hub struct {
 // NewHub returns a hub without subscriptions.
 func NewHub() *Hub {
 	return &Hub{
+		createTime:       time.Now(),
 		accounts:         map[uint64]map[*Subscription]struct{}{},
 		rooms:            map[uint64]map[*Subscription]struct{}{},
 		watches:          map[state.Actor]map[*Watch]struct{}{},

@@ -116,7 +116,7 @@ func TestHub_Markers(t *testing.T) {
 		time.AfterFunc(time.Millisecond, func() { h.PublishSignal(7, &Signal{Room: 7, Account: 2, Name: "typing"}) })
 		expect(2, time.Millisecond)
 		read()
-		expect(1, markerDelay)
+		expect(1, markerDelay-time.Millisecond) // its slot has begun a millisecond ago
 
 		for range maxQueuedSignals / 4 {
 			read()

@@ -12,9 +12,9 @@ import (
 // holds. In a full queue, a new signal replaces the oldest signal.
 const maxQueuedSignals = 128
 
-// markerDelay is how long the read markers of others wait for a subscriber to
-// be woken. Members read a message at about the same time, so their markers
-// then share one write to the client, or join the next event.
+// markerDelay is the longest time that the read markers of others wait for a
+// subscriber to be woken. Members read a message at about the same time, so
+// their markers then share one write to the client, or follow the next event.
 const markerDelay = 500 * time.Millisecond
 
 // Signal is a notice of an account to the other members of a room. It is either
@@ -83,7 +83,8 @@ func (s *Subscription) pushSignal(signal *Signal) (isUrgent bool) {
 		return true
 	}
 	if s.markerTimer == nil {
-		s.markerTimer = time.AfterFunc(markerDelay, s.Wake)
+		due := s.hub.SlotOf(time.Now().Add(markerDelay))
+		s.markerTimer = time.AfterFunc(time.Until(due), s.Wake)
 	}
 	return false
 }

@@ -260,6 +260,7 @@ func (s *Service) propose(ctx context.Context, c *state.Command) (*state.Result,
 		return nil, err
 	}
 
+	s.options.Signals.Flush(c.Account)
 	result, err := s.options.Replica.Propose(ctx, c)
 	if err = proposalError(ctx, result, err); err != nil {
 		return nil, err

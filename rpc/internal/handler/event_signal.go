@@ -10,6 +10,7 @@ import (
 	"example.com/chat/internal/peer/nodeinfo"
 	"example.com/chat/internal/state"
 	"example.com/chat/rpc/chatpb"
+	"example.com/chat/rpc/internal/httpcall"
 )
 
 // maxSignalBytes limits the data of a signal.
@@ -37,9 +38,20 @@ func (s eventService) SendSignal(ctx context.Context, r *chatpb.SendSignalReques
 	// Room is 0 if the direct room or the thread does not exist yet. The signal
 	// then has no receivers.
 	if err == nil && signal.Room != 0 {
-		s.options.Signals.Send(signal)
+		s.sendSignal(ctx, signal)
 	}
 	return &chatpb.SendSignalResponse{}, s.ignoreMissingAccount(ctx, r.Target, err)
+}
+
+// sendSignal lets "typing" wait for other signals if it arrives on a socket. The
+// message of that client arrives at this node too, where propose keeps it from
+// overtaking the signal. Other clients may send their message to another node.
+func (s *Service) sendSignal(ctx context.Context, signal nodeinfo.Signal) {
+	if _, isOnSocket := httpcall.From[httpcall.SocketCall](ctx); isOnSocket && signal.Name == "typing" {
+		s.options.Signals.SendSoon(signal)
+	} else {
+		s.options.Signals.Send(signal)
+	}
 }
 
 func checkSignal(r *chatpb.SendSignalRequest) error {

@@ -116,6 +116,11 @@ type Exchange struct {
 	links      map[string]*link // by node ID
 	inbound    map[string]int   // number of Receive calls by node ID
 	startTime  time.Time        // zero before Start
+
+	// held has the signals of [Exchange.SendSoon], which heldTimer sends.
+	held         []nodeinfo.Signal
+	heldTimer    *time.Timer // nil while no signal is held
+	lastHeldTime time.Time   // of the last call of SendSoon
 }
 
 // New returns an Exchange. It calls no other node before [Exchange.Start] or
@@ -225,13 +230,10 @@ func (e *Exchange) Online(account uint64) bool {
 // Send publishes a signal on this node, and queues it for the other nodes. It
 // does not wait. A node that is not reachable in time misses the signal.
 func (e *Exchange) Send(s nodeinfo.Signal) {
-	e.publish(s)
-
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	for _, l := range e.links {
-		l.queueSignalLocked(s)
-	}
+	e.held = append(e.held, s) // behind the earlier signals of its account
+	e.sendHeldLocked()
 }
 
 func (e *Exchange) publish(s nodeinfo.Signal) {
