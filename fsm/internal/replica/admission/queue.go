@@ -169,7 +169,9 @@ func (q *Queue) add(proposals []*Proposal) (rejected []*Proposal, err error) {
 		}
 	}
 
-	q.wake()
+	if q.ready.count > 0 && !q.delaysMarkersLocked(time.Now()) {
+		q.wake()
+	}
 	return rejected, chaterr.ErrOverloaded
 }
 

@@ -175,6 +175,7 @@ func TestQueue_Markers(t *testing.T) {
 		}
 
 		pushMarkers(1, false)
+		assert.Equal(t, 0, len(q.Added()), "a marker that waits wakes nobody")
 		time.AfterFunc(time.Millisecond, func() { q.Push(newProposal(2, 10, &user)) })
 		expect(2, time.Millisecond)
 
