@@ -14,7 +14,7 @@ const maxQueuedSignals = 128
 
 // markerDelay is the longest time that the read markers of others wait for a
 // subscriber to be woken. Members read a message at about the same time, so
-// their markers then share one write to the client, or follow the next event.
+// their markers then share one write to the client, or join the next event.
 const markerDelay = 500 * time.Millisecond
 
 // Signal is a notice of an account to the other members of a room. It is either

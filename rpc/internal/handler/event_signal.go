@@ -77,7 +77,10 @@ func (s *eventStream) collectSignals(ctx context.Context) error {
 	if err := s.collectPresences(ctx); err != nil {
 		return err
 	}
+	return s.collectRoomSignals(ctx)
+}
 
+func (s *eventStream) collectRoomSignals(ctx context.Context) error {
 	queued := omitHiddenRooms(ctx, s.visibility, s.sub.TakeSignals(), func(q *fanout.Signal) uint64 { return q.Room })
 	if err := s.visibility.Err(); err != nil || len(queued) == 0 {
 		return err

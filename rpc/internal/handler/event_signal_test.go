@@ -113,6 +113,22 @@ func TestSignal_FromLaggingNode(t *testing.T) {
 	})
 }
 
+// A read marker that waits needs no frame of its own if an event comes first.
+func TestSignal_JoinsEvent(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := newTestHost(t, zap.NewNop())
+		alice := h.newUser("alice")
+		bob := h.newUser("bob")
+		room := h.createLobby(alice, bob)
+		h.sendMessage(alice, room, "hello")
+		s := h.subscribeFor(time.Second, alice, &chatpb.SubscribeRequest{RoomSignals: true})
+
+		h.mustPropose(bob.Actor, &state.MarkRead{Room: room, Seq: 1})
+		h.sendMessage(bob, room, "hi")
+		assert.Equal(t, streamContent{frames: 2, messages: 1, roomSignals: 1}, readToEnd(s), "with the first, empty frame")
+	})
+}
+
 // TestSignal_SlowSubscriber: a client that does not read loses signals, but no
 // message, and ends with the right presence. With many messages, the stream
 // also has to continue from the state.

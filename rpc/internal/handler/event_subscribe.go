@@ -586,8 +586,18 @@ func (s *eventStream) sendBatches(ctx context.Context, batches []*fanout.Batch) 
 	}
 	s.position = selected[len(selected)-1].source.Position
 
-	// Few streams have the same combination of batches from small rooms.
-	if len(batches) == 1 || areCrowded {
+	if areCrowded {
+		return s.sendShared(ctx, selected)
+	}
+
+	// Waiting signals join the frame, which saves a write. It also keeps "typing"
+	// from arriving after its message.
+	if err := s.collectRoomSignals(ctx); err != nil {
+		return err
+	}
+
+	// Few streams have the same signals, or the same batches from small rooms.
+	if len(batches) == 1 && len(s.signals) == 0 {
 		return s.sendShared(ctx, selected)
 	}
 	return s.sendEvents(ctx, selected)
