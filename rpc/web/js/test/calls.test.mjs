@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { create, toBinary } from "@bufbuild/protobuf";
+import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import { Client } from "../client/api/client.ts";
 import { ChatError } from "../client/base/errors.ts";
 import { Mirror } from "../client/store/mirror.ts";
@@ -11,7 +11,7 @@ import {
   LoginResponseSchema,
 } from "../gen/raftchat/v1/account_pb.ts";
 import { SubscribeResponseSchema } from "../gen/raftchat/v1/event_pb.ts";
-import { SearchMessagesResponseSchema } from "../gen/raftchat/v1/message_pb.ts";
+import { SearchMessagesRequestSchema, SearchMessagesResponseSchema } from "../gen/raftchat/v1/message_pb.ts";
 import {
   GetRoomResponseSchema,
   ListRoomsResponseSchema,
@@ -76,6 +76,23 @@ test("an aborted search yields no further message", async () => {
   await results.next();
   closed.abort();
   await assert.rejects(results.next(), { name: "AbortError" });
+});
+
+test("a long search takes larger pages, unless its query has a size", async () => {
+  const listSizes = async (query) => {
+    const sizes = [];
+    const fetch = async (_, { body }) => {
+      const { pageSize } = fromBinary(SearchMessagesRequestSchema, body);
+      const nextPageToken = sizes.push(pageSize) < 7 ? "more" : "";
+      return respond(encode(SearchMessagesResponseSchema, { messages: Array(pageSize).fill({}), nextPageToken }));
+    };
+    const client = new Client({ endpoints: ["https://a.example/chat"], token: "ann", fetch });
+    for await (const message of client.search(query)) assert.ok(message);
+    return sizes;
+  };
+
+  assert.deepEqual(await listSizes({}), [50, 50, 100, 200, 400, 500, 500]);
+  assert.deepEqual(await listSizes({ pageSize: 3 }), Array(7).fill(3));
 });
 
 test("an aborted call sends nothing", async (t) => {

@@ -552,8 +552,12 @@ async function* searchPages(
   o?: CallOptions,
 ): AsyncGenerator<Message, void> {
   const request = { ...query };
+  let found = 0;
   do {
+    // Each page has to look into all rooms of the user, so a long search takes larger pages.
+    request.pageSize = query.pageSize || Math.min(Math.max(found, 50), 500);
     const page = await messages.searchMessages(request, o);
+    found += page.messages.length;
     for (const message of page.messages) {
       throwIfAborted(o?.signal);
       yield message;
