@@ -68,7 +68,12 @@ func (t *tx) unblockDeletedAccount() bool {
 
 // blocks reports whether an account blocks another one.
 func (r *reader) blocks(account, other uint64) bool {
-	return r.account(account).GetBlocks() > 0 && r.has(blockedKey(account, other))
+	return r.recordBlocks(r.account(account), account, other)
+}
+
+// recordBlocks is blocks for a caller that has the record a of the account.
+func (r *reader) recordBlocks(a *fsmpb.Account, account, other uint64) bool {
+	return a.GetBlocks() > 0 && r.has(blockedKey(account, other))
 }
 
 // acceptsContact reports whether an account accepts a new direct room with the

@@ -37,13 +37,13 @@ func (w *Viewer) SeesSignal(sender, room uint64, isMarker bool) (name string, se
 	own, viewerRejection := v.access(viewer, room)
 	a, senderRejection := v.access(sender, room)
 	from := v.activeAccount(sender)
+	to := v.account(viewer)
 	switch {
 	case viewerRejection != nil || senderRejection != nil || from == nil,
-		v.blocks(viewer, sender) || v.blocks(sender, viewer):
+		v.recordBlocks(to, viewer, sender) || v.recordBlocks(from, sender, viewer):
 		return "", false, v.err
 	case isMarker: // as in the list of members
-		sees = w.sight.showsEverybody(a.parent, own.parentMember) &&
-			!from.HideReadMarkers && !v.account(viewer).GetHideReadMarkers()
+		sees = w.sight.showsEverybody(a.parent, own.parentMember) && !from.HideReadMarkers && !to.GetHideReadMarkers()
 	default:
 		sees = a.maySend() && w.sight.shows(a.parent, own.parentMember, a.parentMember)
 	}

@@ -2,11 +2,11 @@
 // as sessions, accounts and rooms. Each view reads the state at its own log
 // index, and must never get an older or a newer value from the cache.
 //
-// The cache has only the newest value of a record. It also knows, for groups of
-// keys, the index of the last write. A view uses the cache for a key only if
-// that index is not after its own, because then the newest value is also the
-// value that the view would read from the store. The same condition decides
-// whether the view may add a value.
+// The cache has only the newest value of a record, and an index since which the
+// record has had that value. A view uses the value only if that index is not
+// after its own. The cache also knows, for groups of keys, the index of the last
+// write. A view may add a value only if that index is not after its own, because
+// then the value that it has read from the store is still the newest.
 //
 // Views also share the decoded form of a value. It belongs to the [Record] of
 // that value, which a write replaces, so it needs no invalidation of its own.
@@ -21,8 +21,8 @@ import (
 	"github.com/cespare/xxhash/v2"
 )
 
-// groups is the number of groups of keys. A write makes older views read the
-// other keys of its group from the store, which only costs time.
+// groups is the number of groups of keys. A write keeps older views from adding
+// the other keys of its group, which only costs time.
 const groups = 4096
 
 // entryOverhead is the estimated size of an entry without its key and value, and
@@ -37,6 +37,8 @@ type Record struct {
 	// Decoded is empty until a view stores the decoded Value in it. Nobody may
 	// modify that result afterwards.
 	Decoded atomic.Value
+
+	since uint64 // log index, not before that of the write; guarded by Cache.mu
 }
 
 // sizeOf returns the estimated memory of an entry whose value has been decoded.
@@ -71,17 +73,18 @@ func New(maxBytes int, isReadSoon func(key string) bool) *Cache {
 // Get returns the value that a key has at a log index, or nil if the cache does
 // not know.
 func (c *Cache) Get(key []byte, index uint64) (r *Record) {
-	group := xxhash.Sum64(key) % groups
 	isOld := false
 
 	c.mu.RLock()
-	if c.lastWrite[group] <= index {
-		if r = c.young[string(key)]; r == nil {
-			r, isOld = c.old[string(key)]
-		}
+	if r = c.young[string(key)]; r == nil {
+		r, isOld = c.old[string(key)]
 	}
+	isValid := r != nil && r.since <= index
 	c.mu.RUnlock()
 
+	if !isValid {
+		return nil
+	}
 	if isOld {
 		c.Add(key, r, index)
 	}
@@ -94,6 +97,7 @@ func (c *Cache) Add(key []byte, r *Record, index uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if _, isKnown := c.young[string(key)]; !isKnown && c.lastWrite[group] <= index {
+		r.since = c.lastWrite[group]
 		c.addLocked(string(key), r)
 	}
 }
@@ -144,7 +148,7 @@ func (c *Cache) replace(writes iter.Seq2[string, []byte], index uint64) {
 			delete(c.young, key)
 		}
 		if isKnown || c.isReadSoon(key) {
-			c.addLocked(key, &Record{Value: bytes.Clone(value)})
+			c.addLocked(key, &Record{Value: bytes.Clone(value), since: index})
 		}
 	}
 }
