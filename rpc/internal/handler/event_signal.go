@@ -87,7 +87,7 @@ func (s *eventStream) collectRoomSignals(ctx context.Context) error {
 	}
 
 	return s.withView(func(v *state.View) error {
-		viewer := v.Viewer(s.caller.Account, s.callerSight(ctx))
+		viewer := v.Viewer(s.caller.Account, s.sight)
 		for _, signal := range queued {
 			user, sees, err := viewer.SeesSignal(signal.Account, signal.Room, signal.ReadSeq != 0)
 			if err != nil {

@@ -122,6 +122,7 @@ func (s *Service) openEventStream(
 	events := &eventStream{
 		Service:          s,
 		caller:           callerFromContext(ctx),
+		sight:            s.callerSight(ctx),
 		stream:           stream,
 		presence:         nodeinfo.Online,
 		roomSignals:      r.RoomSignals,
@@ -219,6 +220,7 @@ func (s *Service) closeStream(streams map[state.Actor]int, caller state.Actor) {
 type eventStream struct {
 	*Service
 	caller    state.Actor
+	sight     state.Sight // of the caller
 	stream    grpc.ServerStreamingServer[chatpb.SubscribeResponse]
 	clusterID string
 	position  state.Position // events up to here are sent
