@@ -6,12 +6,11 @@ import (
 	"fmt"
 	"sync/atomic"
 
-	"google.golang.org/protobuf/proto"
-
 	"example.com/chat/fsm/internal/replica/admission"
 	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/internal/peer/nodeinfo"
 	"example.com/chat/internal/state"
+	"example.com/chat/internal/state/fsmpb"
 )
 
 // forwardBatch sends a batch to the leader. Commands that were already
@@ -80,7 +79,7 @@ func (r *Replica) callLeader(ctx context.Context, batch []*admission.Proposal) (
 
 	commands := make([][]byte, len(batch))
 	for i, p := range batch {
-		b, err := proto.Marshal(p.Command)
+		b, err := fsmpb.Append(nil, p.Command)
 		if err != nil {
 			return nil, 0, err
 		}
@@ -103,7 +102,7 @@ func (r *Replica) callLeader(ctx context.Context, batch []*admission.Proposal) (
 	outcomes := make([]admission.Outcome, len(encoded))
 	for i, e := range encoded {
 		outcomes[i] = admission.Outcome{Result: new(state.Result), Index: index, Err: e.Err}
-		if err := proto.Unmarshal(e.Result, outcomes[i].Result); err != nil {
+		if err := fsmpb.Unmarshal(e.Result, outcomes[i].Result); err != nil {
 			return nil, 0, fmt.Errorf("%w: %w", chaterr.ErrUnknownOutcome, err)
 		}
 	}
@@ -138,7 +137,7 @@ func (r *Replica) Forwarded(
 	allDone := make(chan struct{})
 	for i, encoded := range commands {
 		c := new(state.Command)
-		if err := proto.Unmarshal(encoded, c); err != nil {
+		if err := fsmpb.Unmarshal(encoded, c); err != nil {
 			return nil, 0, fmt.Errorf("%w: command %d: %w", chaterr.ErrInvalid, i, err)
 		}
 		if !state.Supported(c, r.options.FSM.MaxLevel()) {
@@ -171,7 +170,7 @@ func (r *Replica) Forwarded(
 		if o.Err != nil {
 			continue
 		}
-		if outcomes[i].Result, err = proto.Marshal(o.Result); err != nil {
+		if outcomes[i].Result, err = fsmpb.Append(nil, o.Result); err != nil {
 			return nil, 0, err
 		}
 		index = max(index, o.Index)

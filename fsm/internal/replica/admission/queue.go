@@ -5,8 +5,6 @@ import (
 	"sync"
 	"time"
 
-	"google.golang.org/protobuf/proto"
-
 	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/internal/state"
 )
@@ -137,7 +135,7 @@ func (q *Queue) Added() <-chan struct{} { return q.added }
 func (q *Queue) Push(proposals ...*Proposal) {
 	now := time.Now()
 	for _, p := range proposals {
-		p.size = proto.Size(p.Command)
+		p.size = p.Command.SizeVT()
 		p.extraWork = state.Cost(p.Command) - 1
 		p.Queued = now
 	}
