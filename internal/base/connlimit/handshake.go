@@ -28,6 +28,13 @@ const (
 	// a flood from one network cannot stop the handshakes of the others.
 	maxWaitForReads = 100 * time.Millisecond
 
+	// maxFirstWait is the time after which a handshake moves to the back of the
+	// queue, once. If more clients arrive than the node can admit, the oldest one
+	// is always about to give up, so its turn would be wasted, and no client
+	// would get in. A page gives up after 10 s, and so has either 4 s left at its
+	// turn, or has ended before it.
+	maxFirstWait = 6 * time.Second
+
 	// freeHelloReads is the number of reads in which a ClientHello may arrive.
 	// Each further read needs a turn.
 	freeHelloReads = 5
@@ -61,6 +68,7 @@ type handshakeQueue struct {
 	clients, nodes *limit.FairQueue[netip.Prefix]
 	reads          overload.Queue
 	yield          func() // waits for one round of the scheduler
+	hasEnded       func(net.Conn) bool
 
 	ctx  context.Context // ends with stop
 	stop func()
@@ -69,12 +77,13 @@ type handshakeQueue struct {
 func newHandshakeQueue(processors int, reads overload.Queue) *handshakeQueue {
 	ctx, cancel := context.WithCancel(context.Background())
 	return &handshakeQueue{
-		clients: limit.NewFairQueue[netip.Prefix](processors, processors, math.MaxInt),
-		nodes:   limit.NewFairQueue[netip.Prefix](1, 1, math.MaxInt),
-		reads:   reads,
-		yield:   runtime.Gosched,
-		ctx:     ctx,
-		stop:    cancel,
+		clients:  limit.NewFairQueue[netip.Prefix](processors, processors, math.MaxInt),
+		nodes:    limit.NewFairQueue[netip.Prefix](1, 1, math.MaxInt),
+		reads:    reads,
+		yield:    runtime.Gosched,
+		hasEnded: hasEnded,
+		ctx:      ctx,
+		stop:     cancel,
 	}
 }
 
@@ -166,7 +175,7 @@ func (h *handshake) waitTurn() error {
 	if isNode {
 		turns = h.turns.nodes
 	}
-	end, err := turns.Begin(h.ctx, h.network)
+	end, err := h.beginTurn(turns)
 	if err != nil {
 		return net.ErrClosed
 	}
@@ -174,13 +183,13 @@ func (h *handshake) waitTurn() error {
 	// Without yielding, each handshake would end before the next one asks for
 	// a turn. All would then find a free turn, and none would wait behind raft.
 	h.turns.yield()
-	if !isNode {
+	if !isNode && !h.turns.hasEnded(h.conn) {
 		h.waitForReads()
 	}
 
 	// A client that has given up is in the queue again with a new connection.
-	// The queue would never become shorter if the server responded to both.
-	if hasEnded(h.conn) {
+	// The queue would never become shorter if the server spent time on both.
+	if h.turns.hasEnded(h.conn) {
 		end()
 		return io.EOF
 	}
@@ -194,6 +203,16 @@ func (h *handshake) waitTurn() error {
 		end()
 	}
 	return nil
+}
+
+// beginTurn waits in a queue; see maxFirstWait.
+func (h *handshake) beginTurn(turns *limit.FairQueue[netip.Prefix]) (end func(), err error) {
+	first, cancel := context.WithTimeout(h.ctx, maxFirstWait)
+	defer cancel()
+	if end, err := turns.Begin(first, h.network); err == nil {
+		return end, nil
+	}
+	return turns.Begin(h.ctx, h.network)
 }
 
 func (h *handshake) waitForReads() {

@@ -137,6 +137,52 @@ func TestHandshake_Storm(t *testing.T) {
 	}
 }
 
+// impatientConn is the connection of a client that gives up at a time.
+type impatientConn struct {
+	fakeConn
+	end time.Time
+}
+
+// TestHandshake_ClientsGiveUp: more clients arrive than an overloaded node can
+// admit, and each gives up after ten seconds, as a page does. The turns must go
+// to clients that have time left for the rest of the handshake. Clients that
+// never give up are admitted too.
+func TestHandshake_ClientsGiveUp(t *testing.T) {
+	const patience, rest, duration = 10 * time.Second, time.Second, time.Minute
+	for _, networks := range []int{1, 250} {
+		synctest.Test(t, func(t *testing.T) {
+			q := newHandshakeQueue(1, newFakeQueue(maxWaitForReads))
+			q.hasEnded = func(c net.Conn) bool { return time.Now().After(c.(*impatientConn).end) }
+			shake := func(client int, patience time.Duration) (isAdmitted bool) {
+				conn := &impatientConn{end: time.Now().Add(patience)}
+				h := q.newHandshake(conn, limit.NetworkOf(netip.AddrFrom4([4]byte{10, 0, 0, byte(client % networks)})))
+				defer h.end()
+				h.record([]byte(helloRecord))
+				return h.waitTurn() == nil && time.Until(conn.end) > rest
+			}
+
+			var admitted atomic.Int64
+			var storm sync.WaitGroup
+			for client, start := 0, time.Now(); time.Since(start) < duration; client++ {
+				storm.Go(func() {
+					if shake(client, patience) {
+						admitted.Add(1)
+					}
+				})
+				if client%100 == 0 {
+					storm.Go(func() { assert.True(t, shake(client, 2*patience), "a patient client") })
+				}
+				time.Sleep(maxWaitForReads / 2)
+			}
+			storm.Wait()
+
+			if got, turns := admitted.Load(), int64(duration/maxWaitForReads); got < turns*9/10 {
+				t.Errorf("%d networks: %d clients are admitted, want about %d", networks, got, turns)
+			}
+		})
+	}
+}
+
 // TestHandshake_BlockedServer: a server that waits for something else keeps a
 // turn only for a short time, and a closed listener ends the waits.
 func TestHandshake_BlockedServer(t *testing.T) {
