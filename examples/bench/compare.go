@@ -37,6 +37,7 @@ type comparison struct {
 	phases  []string
 	rate    float64
 	minutes int
+	online  int
 
 	out      io.Writer
 	progress progress
@@ -235,6 +236,7 @@ func (c *comparison) measureProfile(ctx context.Context, p harness.Profile, colu
 					Phases:   c.phases,
 					Rate:     c.rate,
 					Minutes:  c.minutes,
+					Online:   c.online,
 				}
 				if err := c.runJob(ctx, job, col.binary, repetition); err != nil {
 					errs = errors.Join(errs, fmt.Errorf("%s: %w", c.progress.step, err))
@@ -290,14 +292,10 @@ func (c *comparison) runJob(ctx context.Context, job harness.Job, binary string,
 	return errors.Join(err, outputErr)
 }
 
-// addResult adds a result. The first result of a profile, a size and a system
-// replaces all results that an earlier run has saved for them. With -phases, it
-// replaces only its own figure.
+// addResult adds a result. The first result of a profile replaces all that an
+// earlier run has saved for that profile, so that no table mixes two runs.
 func (c *comparison) addResult(r result) {
-	c.results = slices.DeleteFunc(c.results, func(old result) bool {
-		isReplaced := c.phases == nil || old.figure == r.figure
-		return isReplaced && old.isSaved && old.profile == r.profile && old.n == r.n && old.system == r.system
-	})
+	c.results = slices.DeleteFunc(c.results, func(old result) bool { return old.isSaved && old.profile == r.profile })
 	c.results = append(c.results, r)
 }
 

@@ -6,7 +6,7 @@
 //
 //	go -C examples/bench run . -h
 //	go -C examples/bench run . send
-//	go -C examples/bench run . -texts /tmp/lines.txt -save /tmp/results all
+//	go -C examples/bench run . -save /tmp/results all
 //	go -C examples/bench run . -only chat -n 256 -cpuprofile /tmp/cpu send
 //
 // examples/docs/reference/benchmarks.md has the published figures with their
@@ -34,6 +34,9 @@ import (
 
 	"example.com/chat/examples/bench/internal/harness"
 )
+
+// defaultTexts is Newton's "Opticks", which comes with each installation of Go.
+const defaultTexts = "src/testdata/Isaac.Newton-Opticks.txt"
 
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
@@ -75,7 +78,7 @@ func parseArgs(args []string, helpOut io.Writer) (*comparison, error) {
 	repetitions := set.Int("reps", 0, "number of repetitions; the table has their medians")
 	only := set.String("only", "", "`drivers` or columns to run, with commas, such as chat,nats or WebSocket")
 	skip := set.String("skip", "", "`profiles` that all leaves out, with commas")
-	set.StringVar(&c.texts, "texts", "", "`file` with one real message in each line")
+	set.StringVar(&c.texts, "texts", "", "`file` with one message in each line (default: $GOROOT/"+defaultTexts+")")
 	set.StringVar(&c.s3, "s3", "", "`URL` of a bucket for the profiles files and backup; their objects stay there")
 	set.Func("wukongim", "`program` of WuKongIM 2.2 for the profile cluster", func(name string) error {
 		path, err := exec.LookPath(name)
@@ -85,16 +88,18 @@ func parseArgs(args []string, helpOut io.Writer) (*comparison, error) {
 		return err
 	})
 	set.StringVar(&c.save, "save", "", "`directory` whose results.csv and charts get the results")
-	set.StringVar(&c.document, "document", "", "`pattern` of Markdown files for -save (default: "+documentName+" there)")
+	set.StringVar(&c.document, "document", "", "Markdown `file` whose marked tables -save rewrites")
 	set.StringVar(&c.before, "before", "", "`checkout` of an earlier version, which gets a column of its own")
 	set.StringVar(&c.dir, "dir", "", "`directory` on the disk to measure (default: the temporary directory)")
-	set.StringVar(&c.keep, "keep", "", "`directory` in which product and busy keep their filled data for later runs")
-	set.Func("phases", "`phases` of the profile busy, with commas (default: all)", func(list string) error {
+	set.StringVar(&c.keep, "keep", "", "`directory` in which product, busy and crowd keep their data for later runs")
+	set.Func("phases", "`phases` of busy or crowd, with commas (default: all)", func(list string) error {
 		c.phases = strings.Split(list, ",")
 		return nil
 	})
-	set.Float64Var(&c.rate, "rate", 0, "`messages` a second in busy (default: a part of the highest rate, or else 100)")
+	set.Float64Var(&c.rate, "rate", 0,
+		"`messages` a second in crowd (default: 25) and in busy (default: 2/3 of the highest rate, or else 100)")
 	set.IntVar(&c.minutes, "minutes", 30, "duration of the phase steady of the profile busy")
+	set.IntVar(&c.online, "online", 20_000, "connected `users` in the profile crowd")
 	set.StringVar(&c.cpuProfiles, "cpuprofile", "", "`directory` for the CPU profiles of all processes")
 
 	// Flags may stand before, between and after the names of the profiles.
@@ -114,6 +119,8 @@ func parseArgs(args []string, helpOut io.Writer) (*comparison, error) {
 		return nil, fmt.Errorf("%w; see -h", err)
 	case c.document != "" && c.save == "":
 		return nil, errors.New("-document needs -save")
+	case c.document != "" && !isFile(c.document):
+		return nil, fmt.Errorf("-document %s: no such file", c.document)
 	case *warm < 0 || *duration < 0 || *repetitions < 0:
 		return nil, errors.New("-warm, -for and -reps must be positive")
 	case c.rate < 0 || c.minutes < 1:
@@ -135,7 +142,7 @@ func parseArgs(args []string, helpOut io.Writer) (*comparison, error) {
 			return nil, err
 		}
 		if p.NeedsTexts {
-			if _, err := os.Stat(c.texts); err != nil {
+			if err := c.findTexts(); err != nil {
 				return nil, fmt.Errorf("the profile %s needs -texts, a file with a message in each line: %w", name, err)
 			}
 		}
@@ -165,6 +172,24 @@ func parseArgs(args []string, helpOut io.Writer) (*comparison, error) {
 	return c, nil
 }
 
+func isFile(name string) bool {
+	info, err := os.Stat(name)
+	return err == nil && !info.IsDir()
+}
+
+// findTexts gives -texts its default, and checks that the file exists.
+func (c *comparison) findTexts() error {
+	if c.texts == "" {
+		root, err := exec.Command("go", "env", "GOROOT").Output()
+		if err != nil {
+			return fmt.Errorf("go env GOROOT: %w", err)
+		}
+		c.texts = filepath.Join(strings.TrimSpace(string(root)), defaultTexts)
+	}
+	_, err := os.Stat(c.texts)
+	return err
+}
+
 func printHelp(out io.Writer, set *flag.FlagSet) {
 	var b strings.Builder
 	b.WriteString(`Usage: go -C examples/bench run . [flags] profile...
@@ -172,7 +197,7 @@ func printHelp(out io.Writer, set *flag.FlagSet) {
 bench starts clusters of chat and of other systems on this machine, gives them
 the same load one after the other, and prints a table with the ratios.
 The defaults of each profile reproduce the published figures, and the name "all"
-runs all profiles. With -save, a run replaces only the results that it measures,
+runs all profiles. With -save, a run replaces all results of its profiles,
 and a run without a profile only writes the tables and the charts again.
 Relative paths begin in examples/bench.
 

@@ -9,6 +9,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -39,52 +40,61 @@ func TestFormatProfile_Medians(t *testing.T) {
 	}
 }
 
-// TestSaveResults_Merge expects that a second run replaces only the results
-// that it repeats, and that the document keeps its prose and gets no details.
-func TestSaveResults_Merge(t *testing.T) {
+// TestSaveResults_Replaces expects that a run replaces all results of its
+// profiles and no others, and that the document keeps its prose, and gets only
+// the published rows of the tables that it marks.
+func TestSaveResults_Replaces(t *testing.T) {
 	dir := t.TempDir()
 	document := filepath.Join(t.TempDir(), "page.md")
-	assert.NoError(t, os.WriteFile(document, []byte("Prose\n<!-- import -->\nold\n<!-- end -->\nMore\n"), 0o600))
+	assert.NoError(t, os.WriteFile(document, []byte("Prose\n<!-- lively -->\nold\n<!-- end -->\nMore\n"), 0o600))
 
-	for _, run := range [][]result{
-		{{series: series{"import", 1, "chat", "a"}, value: 1}, {series: series{"import", 2, "chat", "gone"}, value: 2}},
-		{{series: series{"import", 2, "chat", "a"}, value: 3}, {series: series{"import", 2, "chat", "b"}, value: 4}},
-		{{series: series{"import", 3, "chat", "a, allocations"}, value: 5}},
+	for _, run := range [][]series{
+		{{"lively", 1, "pages", "cores"}, {"lively", 2, "pages", "delivery, p50 ms"}},
+		{{"lively", 2, "pages", "cores"}, {"lively", 2, "pages", "a detail"}},
+		{{"mix", 3, "chat", "send, p50 ms"}},
 	} {
 		c := &comparison{save: dir, document: document}
 		assert.NoError(t, c.loadResults())
-		for _, r := range run {
-			c.addResult(r)
+		for _, s := range run {
+			c.addResult(result{series: s, value: 7})
 		}
 		assert.NoError(t, c.saveResults())
 	}
 
-	want := `Prose
-<!-- import -->
-| figure | n = 1 | n = 2 |
-|---|---|---|
-| a | 1 | 3 |
-| b |  | 4 |
+	assert.Equal(t, `Prose
+<!-- lively -->
+| figure | n = 2 |
+|---|---|
+| cores | 7 |
 
 <!-- end -->
 More
-`
-	if got, err := os.ReadFile(document); err != nil || string(got) != want {
-		t.Errorf("got %v\n%swant\n%s", err, got, want)
-	}
+`, string(must.Get(os.ReadFile(document))))
+	assert.Equal(t, `profile,n,system,figure,repetition,value
+lively,2,pages,cores,0,7
+lively,2,pages,a detail,0,7
+mix,3,chat,"send, p50 ms",0,7
+`, string(must.Get(os.ReadFile(filepath.Join(dir, resultsName)))))
 }
 
-func TestSaveResults_SeveralDocuments(t *testing.T) {
-	t.Chdir(t.TempDir())
-	must.Do(os.WriteFile("a.md", []byte("Prose\n"), 0o600))
-	must.Do(os.WriteFile("b.md", []byte("<!-- import -->\n<!-- end -->\n"), 0o600))
+// TestPage_Command expects that the command of benchmarks.md measures each
+// published profile, and that the page has a table with its rows.
+func TestPage_Command(t *testing.T) {
+	page := string(must.Get(os.ReadFile("../docs/reference/benchmarks.md")))
+	command := regexp.MustCompile(`go -C examples/bench run \. (-save .*)`).FindStringSubmatch(page)
+	assert.NotZero(t, command)
+	c, err := parseArgs(strings.Fields(command[1]), io.Discard)
+	assert.NoError(t, err)
+	assert.Equal(t, len(publishedRows), len(c.profiles))
 
-	c := &comparison{save: ".", document: "*.md"}
-	c.addResult(result{series: series{"import", 1, "chat", "a"}, value: 7})
-	assert.NoError(t, c.saveResults())
-
-	assert.Equal(t, "Prose\n", string(must.Get(os.ReadFile("a.md"))))
-	assert.Contains(t, string(must.Get(os.ReadFile("b.md"))), "| a | 7 |")
+	for _, p := range c.profiles {
+		_, table, _ := strings.Cut(page, formatComment(p.Name))
+		table, _, _ = strings.Cut(table, formatComment("end"))
+		assert.NotZero(t, publishedRows[p.Name], p.Name)
+		for _, row := range publishedRows[p.Name] {
+			assert.Contains(t, table, "| "+row+" |", p.Name)
+		}
+	}
 }
 
 // TestChart_FewResults expects valid XML without NaN while a run has only its
@@ -94,10 +104,6 @@ func TestChart_FewResults(t *testing.T) {
 		p, err := harness.FindProfile(name)
 		assert.NoError(t, err)
 		figure := chart.panels[0].figure
-		if chart.isByMinute {
-			assert.False(t, chart.canDraw(results{{series: series{name, 1, "chat", figure}}}), "without a minute")
-			figure = harness.InMinute(figure, 1)
-		}
 
 		svg := chart.draw(p, results{{series: series{name, 1, "chat", figure}, value: 1}})
 		err = xml.Unmarshal([]byte(svg), new(struct{}))
@@ -121,14 +127,15 @@ func TestParseArgs_Flags(t *testing.T) {
 // TestParseArgs_Errors expects that the error says which values are valid.
 func TestParseArgs_Errors(t *testing.T) {
 	for args, want := range map[string]string{
-		"none":                     `unknown profile "none": want mix, paced`,
-		"all":                      "needs -texts",
-		"send -n 0":                "must be positive numbers",
-		"send -n 1,x":              "must be positive numbers",
-		"send -for -1s":            "must be positive",
-		"send -nodes 3":            "see -h",
-		"import -only nats":        "no such driver",
-		"cluster -wukongim ./none": "no such file",
+		"none":                      `unknown profile "none": want mix, paced`,
+		"-save . -document none.md": "no such file",
+		"all -texts none":           "needs -texts",
+		"send -n 0":                 "must be positive numbers",
+		"send -n 1,x":               "must be positive numbers",
+		"send -for -1s":             "must be positive",
+		"send -nodes 3":             "see -h",
+		"import -only nats":         "no such driver",
+		"cluster -wukongim ./none":  "no such file",
 	} {
 		if _, err := parseArgs(strings.Fields(args), io.Discard); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %q", args, err, want)

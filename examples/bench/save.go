@@ -3,10 +3,6 @@
 package main
 
 import (
-	"cmp"
-	"errors"
-	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -15,11 +11,34 @@ import (
 	"example.com/chat/examples/bench/internal/harness"
 )
 
-// These are files in the directory of -save.
-const (
-	resultsName  = "results.csv"
-	documentName = "benchmarks.md"
-)
+// resultsName is a file in the directory of -save.
+const resultsName = "results.csv"
+
+// publishedRows has the figures that a document shows, by profile. They help a
+// user to choose or to size a cluster. results.csv has all figures.
+var publishedRows = map[string][]string{
+	"mix": {
+		"send, p50 ms", "send, p99 ms", "delivery, p50 ms", "delivery, p99 ms", "opening of the app, p99 ms",
+		"message, CPU µs", "highest rate with a p99 below 250 ms, per second",
+	},
+	"follower": {"send, per second", "send, p99 ms", "send, CPU µs"},
+	"failover": {
+		"kill -9 to the next receipt, median ms", "kill -9 to the next receipt, maximum ms",
+		"SIGSTOP to the next receipt, median ms", "SIGSTOP to the next receipt, maximum ms",
+	},
+	"fanout": {"memory of an idle client, KiB", "delivery, CPU µs"},
+	"lively": {
+		"delivery, p50 ms", "delivery, p99 ms", "message in another room, p50 ms", "message in another room, p99 ms",
+		"cores",
+	},
+	"crowd": {
+		"users online", "before the kill, p99 ms", "before the kill, cores",
+		"after the kill, p99 ms", "after the kill, interrupted pages", "after the kill, all pages are live again, s",
+		"after the kill, failed sends", "memory, MiB", "disk, MiB", "highest rate with a p99 below 1000 ms, per second",
+		"replacement of a node, s", "during the replacement, p99 ms", "deliveries, each exactly once",
+		"restore, size of the bucket, MiB", "restore and start, s",
+	},
+}
 
 // loadResults reads the results of earlier runs from the directory of -save.
 func (c *comparison) loadResults() (err error) {
@@ -34,7 +53,7 @@ func (c *comparison) loadResults() (err error) {
 }
 
 // saveResults writes all results to the directory of -save, and updates the
-// charts, and the tables in the documents.
+// charts, and the tables in the document.
 func (c *comparison) saveResults() error {
 	if c.save == "" {
 		return nil
@@ -44,7 +63,7 @@ func (c *comparison) saveResults() error {
 	}
 
 	for _, p := range harness.Profiles {
-		if chart, ok := charts[p.Name]; ok && chart.canDraw(c.results.of(p.Name)) {
+		if chart, ok := charts[p.Name]; ok && len(c.results.of(p.Name)) > 0 {
 			svg := chart.draw(p, c.results.of(p.Name))
 			if err := os.WriteFile(filepath.Join(c.save, p.Name+".svg"), []byte(svg), 0o644); err != nil {
 				return err
@@ -54,73 +73,41 @@ func (c *comparison) saveResults() error {
 	return c.saveTables()
 }
 
-// saveTables writes each table to the document that has a place for it, or else
-// to the first document.
+// saveTables writes the tables that the document marks.
 func (c *comparison) saveTables() error {
-	pattern := cmp.Or(c.document, filepath.Join(c.save, documentName))
-	names, err := filepath.Glob(pattern)
+	if c.document == "" {
+		return nil
+	}
+	data, err := os.ReadFile(c.document)
 	if err != nil {
-		return fmt.Errorf("-document %s: %w", pattern, err)
-	}
-	if len(names) == 0 { // the name of a new file
-		names = []string{pattern}
+		return err
 	}
 
-	var documents []string
-	for _, name := range names {
-		data, err := os.ReadFile(name)
-		if err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return err
-		}
-		documents = append(documents, string(data))
-	}
-
+	document := string(data)
 	published := slices.DeleteFunc(slices.Clone(c.results), isDetail)
 	for _, p := range harness.Profiles {
-		hasPlace := func(document string) bool { return strings.Contains(document, formatComment(p.Name)) }
-		i := max(slices.IndexFunc(documents, hasPlace), 0)
-		documents[i] = replaceTable(documents[i], p.Name, formatProfile(p, published))
+		document = replaceTable(document, p.Name, formatProfile(p, published))
 	}
-
-	for i, name := range names {
-		if err := os.WriteFile(name, []byte(documents[i]), 0o644); err != nil {
-			return err
-		}
-	}
-	return nil
+	return os.WriteFile(c.document, []byte(document), 0o644)
 }
 
 // isDetail reports whether a result matters only to those who optimize the
 // library. The document omits such results.
 func isDetail(r result) bool {
-	isVariant := r.profile == "send" || r.profile == "follower-local" // of the profile follower
-	if r.system == beforeTitle || (isVariant && r.figure != "send, per second") {
-		return true
-	}
-	if strings.HasPrefix(r.figure, harness.MinutePrefix) { // the chart has it
-		return true
-	}
-	details := []string{", calls", ", allocations", ", reads and writes", ", calls of the Authorizer"}
-	if r.profile == "product" || r.profile == "large" { // their tables have the duration of each call
-		details = append(details, ", requests", ", CPU µs")
-	}
-	return slices.ContainsFunc(details, func(suffix string) bool { return strings.HasSuffix(r.figure, suffix) })
+	return r.system == beforeTitle || !slices.Contains(publishedRows[r.profile], r.figure)
 }
 
 // replaceTable puts a table between the comments <!-- name --> and <!-- end -->
-// of a document, or into a new section at its end. An empty table changes
+// of a document. Without these comments, or with an empty table, it changes
 // nothing.
 func replaceTable(document, name, table string) string {
-	if table == "" {
-		return document
-	}
 	begin := formatComment(name)
 	end := formatComment("end")
-	before, rest, found := strings.Cut(document, begin)
-	if !found {
-		before += "\n## " + name + "\n\n"
+	before, rest, _ := strings.Cut(document, begin)
+	_, after, isMarked := strings.Cut(rest, end)
+	if !isMarked || table == "" {
+		return document
 	}
-	_, after, _ := strings.Cut(rest, end)
 	return before + begin + table + "\n" + end + after
 }
 

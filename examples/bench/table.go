@@ -46,7 +46,7 @@ func formatSystems(all results, profile string, systems []string) string {
 			for _, system := range systems {
 				cells = append(cells, chart.FormatNumber(all.median(series{profile, n, system, figure})))
 			}
-			if strings.Join(cells[2:], "") == "" { // the figure is newer than the last run of this size
+			if strings.Join(cells[2:], "") == "" { // no system has the figure at this size
 				continue
 			}
 			for _, other := range systems[1:] {

@@ -26,7 +26,10 @@ const (
 	callTimeout      = 30 * time.Second
 	minOverloadDelay = 200 * time.Millisecond
 	minRetryDelay    = 20 * time.Millisecond
+	minBackoff       = 100 * time.Millisecond
 	maxBackoff       = 5 * time.Second
+	handshakeTimeout = 10 * time.Second
+	maxSilence       = 7 * time.Second
 	reconnectSpread  = 500 * time.Millisecond
 )
 

@@ -43,6 +43,8 @@ type busy struct {
 	activity []float64 // of each room that is online, and all before it
 	minute   time.Duration
 
+	connectConcurrency int
+
 	highestRate float64 // 0 without the phase rate
 
 	timings    harness.Timings
@@ -56,6 +58,10 @@ type busy struct {
 	rejections       map[string]int // by reason
 	checked          int            // deliveries
 	deliveryErr      error
+
+	// See [CrowdReport] for these fields.
+	interruptions, offline int
+	lastResumed            time.Time
 }
 
 // busyPhase is a measurement that -phases can select.
@@ -71,11 +77,10 @@ func runBusy(ctx context.Context, c *harness.Cluster) error {
 		return err
 	}
 
-	isSkipped := func(p busyPhase) bool { return len(c.Phases) > 0 && !slices.Contains(c.Phases, p.name) }
-	loaded := slices.DeleteFunc([]busyPhase{
+	loaded := b.selectPhases([]busyPhase{
 		{"rate", b.measureRate}, {"steady", b.measureSteady}, {"faults", b.measureFaults},
-	}, isSkipped)
-	quiet := slices.DeleteFunc([]busyPhase{{"idle", b.measureIdle}, {"restore", b.measureRestore}}, isSkipped)
+	})
+	quiet := b.selectPhases([]busyPhase{{"idle", b.measureIdle}, {"restore", b.measureRestore}})
 
 	if len(loaded) > 0 {
 		err = b.runWithUsers(ctx, loaded)
@@ -87,25 +92,10 @@ func openBusy(ctx context.Context, c *harness.Cluster) (b *busy, err error) {
 	if c.N < teamSize {
 		return nil, fmt.Errorf("the product needs a -n of at least %d", teamSize)
 	}
-	b = &busy{Cluster: c, minute: time.Minute, rejections: map[string]int{}}
-	if b.isTrial() {
-		b.minute = c.For
-	}
-
-	// With a multiple of the slots, no team is in two slots at a time.
-	teams := countTeams(c.N)
-	b.online = make([]*visit, min(teams, onlineTeams))
-	b.teams = rand.Perm(teams)[:teams-teams%len(b.online)]
-	activity := 0.0
-	for rank := range len(b.online) * teamSize {
-		activity += roomActivity(rank)
-		b.activity = append(b.activity, activity)
-	}
-
-	if b.lines, err = c.ReadLines(); err != nil {
+	if err := installProduct(ctx, c, "teams", (*filler).fillTeams); err != nil {
 		return nil, err
 	}
-	if b.roomIDs, err = installTeams(ctx, c); err != nil {
+	if b, err = newBusy(c, onlineTeams, 0, 1); err != nil {
 		return nil, err
 	}
 	if b.operator, err = dialAdmin(ctx, c); err != nil {
@@ -120,6 +110,41 @@ func openBusy(ctx context.Context, c *harness.Cluster) (b *busy, err error) {
 		return nil, err
 	}
 	return b, c.AwaitRest(ctx, c.For)
+}
+
+// newBusy prepares the load for one of several equal parts of the teams, of
+// which at most slots are online at a time.
+func newBusy(c *harness.Cluster, slots, part, parts int) (b *busy, err error) {
+	b = &busy{Cluster: c, minute: time.Minute, rejections: map[string]int{}}
+	b.connectConcurrency = harness.SetupConcurrency / parts
+	if b.isTrial() {
+		b.minute = c.For
+	}
+
+	// With a multiple of the slots, no team is in two slots at a time.
+	teams := countTeams(c.N) / parts
+	b.online = make([]*visit, min(teams, slots))
+	for _, team := range rand.Perm(teams)[:teams-teams%len(b.online)] {
+		b.teams = append(b.teams, team*parts+part)
+	}
+
+	activity := 0.0
+	for rank := range len(b.online) * teamSize {
+		activity += roomActivity(rank)
+		b.activity = append(b.activity, activity)
+	}
+
+	if b.lines, err = c.ReadLines(); err != nil {
+		return nil, err
+	}
+	b.roomIDs, err = readRoomIDs(c)
+	return b, err
+}
+
+// selectPhases returns the phases that -phases names, or all without that flag.
+func (b *busy) selectPhases(phases []busyPhase) []busyPhase {
+	isSkipped := func(p busyPhase) bool { return len(b.Phases) > 0 && !slices.Contains(b.Phases, p.name) }
+	return slices.DeleteFunc(phases, isSkipped)
 }
 
 // isTrial reports whether the run is too short for meaningful figures.
@@ -170,14 +195,18 @@ func (b *busy) runWithUsers(ctx context.Context, phases []busyPhase) (err error)
 
 	b.ShowProgress("checking the deliveries")
 	defer time.AfterFunc(5*time.Minute, cancel).Stop() // users reload a broken page forever
+	if err := b.endVisits(ctx); err == nil {
+		b.PrintLine("each of %d deliveries has arrived once; %d users have arrived", b.checked, b.arrivals)
+	}
+	return errors.Join(err, b.deliveryErr, context.Cause(ctx))
+}
+
+// endVisits lets all teams leave, and returns the first wrong delivery of the run.
+func (b *busy) endVisits(ctx context.Context) error {
 	b.background.Wait()
 	for _, v := range b.online {
 		b.background.Go(func() { b.endVisit(ctx, v) })
 	}
 	b.background.Wait()
-
-	if b.deliveryErr == nil {
-		b.PrintLine("each of %d deliveries has arrived once; %d users have arrived", b.checked, b.arrivals)
-	}
-	return errors.Join(err, b.deliveryErr, context.Cause(ctx))
+	return b.deliveryErr
 }

@@ -27,7 +27,7 @@ const (
 
 	// maxTeams limits the time of the fill. In a larger product, users without
 	// a room lie evenly between those of the teams.
-	maxTeams = 4000
+	maxTeams = 2000
 )
 
 // teamRooms has the members of each room of a team, as places in that team. The
@@ -62,11 +62,8 @@ func membersOf(room, n int) (users []int) {
 	return users
 }
 
-// installTeams installs a busy product, and returns the IDs of its rooms.
-func installTeams(ctx context.Context, c *harness.Cluster) (roomIDs []string, err error) {
-	if err := installProduct(ctx, c, "teams", (*filler).fillTeams); err != nil {
-		return nil, err
-	}
+// readRoomIDs returns the IDs of the rooms that fillTeams has created.
+func readRoomIDs(c *harness.Cluster) ([]string, error) {
 	data, err := os.ReadFile(keptPath(c, "room-ids"))
 	return strings.Fields(string(data)), err
 }

@@ -43,7 +43,7 @@ func (b *busy) connectTeams(ctx context.Context, count int) ([]*visit, error) {
 	}
 	b.mu.Unlock()
 
-	return visits, harness.ForEach(ctx, count*teamSize, harness.SetupConcurrency, func(i int) error {
+	return visits, harness.ForEach(ctx, count*teamSize, b.connectConcurrency, func(i int) error {
 		v, place := visits[i/teamSize], i%teamSize
 		v.sessions[place] = b.newSession(ctx, userAt(v.team, place, b.N))
 		request := &chatpb.SubscribeRequest{RoomSignals: true}
@@ -166,4 +166,19 @@ func (b *busy) countRejection(reason string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.rejections[reason]++
+}
+
+// countInterruption counts a page as offline, until it calls resume.
+func (b *busy) countInterruption() (resume func()) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.interruptions++
+	b.offline++
+
+	return func() {
+		b.mu.Lock()
+		defer b.mu.Unlock()
+		b.offline--
+		b.lastResumed = time.Now()
+	}
 }

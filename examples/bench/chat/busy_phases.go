@@ -104,7 +104,6 @@ func (b *busy) measureSteady(ctx context.Context) error {
 		}
 		line := fmt.Sprint("minute ", minute)
 		for _, f := range figures {
-			b.AddFigure(harness.InMinute(f.Name, minute), f.Value)
 			worst[f.Name] = max(worst[f.Name], f.Value)
 			line += fmt.Sprintf(" | %s %.1f", f.Name, f.Value)
 			if minute == minutes {

@@ -42,7 +42,7 @@ func setBucket(o *chat.Options, job harness.Job) (err error) {
 		return nil
 	}
 
-	if job.S3 == "" || job.Profile == "busy" {
+	if job.S3 == "" || job.Profile == "busy" || job.Profile == "crowd" {
 		o.Bucket, err = bucket.OpenDir(bucketDir(job))
 		return err
 	}

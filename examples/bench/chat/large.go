@@ -139,7 +139,7 @@ func awaitVoters(ctx context.Context, c *harness.Cluster) (err error) {
 
 	return harness.Retry(ctx, time.Minute, func(ctx context.Context) error {
 		status, err := operator.Status(ctx)
-		if err == nil && (status.FailuresTolerated == 0 || len(status.Servers) != len(c.Addrs)) {
+		if err == nil && (status.FailuresTolerated < len(c.Addrs)/2 || len(status.Servers) != len(c.Addrs)) {
 			return errors.New("a new node does not vote")
 		}
 		return err

@@ -30,6 +30,7 @@ func main() {
 		},
 		OpenGateway:   openGateway,
 		OpenMessenger: openMessenger,
+		NewWorker:     newCrowdWorker,
 		Profiles: map[string]func(context.Context, *harness.Cluster) error{
 			"mix":     runMix,
 			"lines":   runLines,
@@ -39,6 +40,7 @@ func main() {
 			"files":   runFiles,
 			"product": runProduct,
 			"busy":    runBusy,
+			"crowd":   runCrowd,
 		},
 	})
 }

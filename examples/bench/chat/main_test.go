@@ -27,6 +27,7 @@ func runJob(t *testing.T, job harness.Job) map[string]float64 {
 	assert.NoError(t, err)
 	job.Warm = 10 * time.Millisecond
 	job.For = 50 * time.Millisecond
+	job.Online = 200
 	job.Dir = t.TempDir()
 	job.Texts = "../DESIGN.md"
 
@@ -46,7 +47,7 @@ func runJob(t *testing.T, job harness.Job) map[string]float64 {
 // check the values of the figures, which may be 0 on a slow machine.
 func TestProfiles(t *testing.T) {
 	sizes := map[string]int{
-		"failover": 2, "load": 300, "lines": 300, "large": 400, "product": 150, "paced": 500, "busy": 100,
+		"failover": 2, "load": 300, "lines": 300, "large": 400, "product": 150, "paced": 500, "busy": 100, "crowd": 400,
 	}
 	for _, p := range harness.Profiles {
 		for _, s := range p.Systems {

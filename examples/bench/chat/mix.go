@@ -177,8 +177,7 @@ func measureHighestRate(
 			return 0, err
 		}
 
-		keptUp := float64(len(timed.Durations["send"])) > 0.9*rate*timed.Elapsed.Seconds()
-		if keptUp && slowestP99(timed) < mixLimit && timed.Failures == 0 {
+		if keepsUp(timed, rate, mixLimit) {
 			low = rate
 			continue
 		}
@@ -194,6 +193,12 @@ func measureHighestRate(
 	}
 	c.AddFigure(fmt.Sprintf("highest rate with a p99 below %d ms, per second", mixLimit.Milliseconds()), low)
 	return low, nil
+}
+
+// keepsUp reports whether the cluster has carried a rate with a p99 below limit.
+func keepsUp(timed harness.Timed, rate float64, limit time.Duration) bool {
+	hasRate := float64(len(timed.Durations["send"])) > 0.9*rate*timed.Elapsed.Seconds()
+	return hasRate && slowestP99(timed) < limit && timed.Failures == 0
 }
 
 // slowestP99 returns the p99 of sends or that of deliveries, whichever is higher.

@@ -16,8 +16,9 @@ import (
 	"example.com/chat/rpc/chatpb"
 )
 
-// session is the page of a user in the profile busy. Like client.js, it survives
-// the loss of its node: it resumes at another node, and repeats its calls there.
+// session is the page of a user in the profiles busy and crowd. Like client.js,
+// it leaves a node that fails or is silent, resumes at another node, and repeats
+// its calls there.
 type session struct {
 	busy *busy
 	user int
@@ -51,27 +52,60 @@ func (b *busy) newSession(ctx context.Context, user int) *session {
 }
 
 func (s *session) stayConnected() {
+	b := s.connectPatiently()
+	for b != nil {
+		<-b.ctx.Done()
+		if s.ctx.Err() != nil {
+			return
+		}
+
+		resume := s.busy.countInterruption()
+		delay := max(minRetryDelay+rand.N(reconnectSpread), minBackoff)
+		_ = harness.Sleep(s.ctx, delay) // the next call checks the context
+		b = s.connectPatiently()
+		resume()
+	}
+}
+
+// connectPatiently makes attempts with the backoff of client.js behind a load
+// balancer. It returns nil if the user leaves.
+func (s *session) connectPatiently() *browser {
+	start := time.Now()
 	for s.ctx.Err() == nil {
 		b := &browser{onRejection: s.busy.countRejection}
-		if err := s.connect(b); err != nil {
-			b.end(err)
+		err := s.connect(b)
+		if err == nil {
+			return b
 		}
-		<-b.ctx.Done()
-		_ = harness.Sleep(s.ctx, minRetryDelay+rand.N(reconnectSpread)) // the loop checks the context
+		b.end(err)
+
+		growth := min(time.Since(start)/2, maxBackoff-minBackoff)
+		_ = harness.Sleep(s.ctx, minBackoff+growth-rand.N(growth/2+1)) // the loop checks the context
 	}
+	return nil
 }
 
 // connect tries a random node, and resumes the subscription if there was one.
 func (s *session) connect(b *browser) error {
+	ctx, cancel := context.WithCancelCause(s.ctx)
+	silence := newWatchdog(handshakeTimeout, func() { cancel(errNoResponse) })
+
 	addr := s.busy.Addrs[rand.IntN(len(s.busy.Addrs))].Second
-	if err := b.connectTo(s.ctx, addr, s.user, func(frame []byte) { s.receive(b, frame) }); err != nil {
+	err := b.connectTo(ctx, addr, s.user, func(frame []byte) {
+		silence.reset(maxSilence)
+		s.receive(b, frame)
+	})
+	if err != nil {
 		return err
 	}
 
 	s.mu.Lock()
 	cursor := s.cursor
 	s.mu.Unlock()
-	if cursor != "" {
+	if cursor == "" { // the page subscribes later
+		silence.reset(callTimeout)
+	} else {
+		silence.reset(maxSilence)
 		request := &chatpb.SubscribeRequest{Cursor: cursor, RoomSignals: true}
 		if _, err := b.call(chatpb.EventService_Subscribe_FullMethodName, request); err != nil {
 			return err

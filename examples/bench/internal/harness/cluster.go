@@ -37,6 +37,7 @@ type Cluster struct {
 
 	// The process of a node that is down is nil.
 	processes []*process
+	workers   []*process
 }
 
 // NodeAddrs are the two addresses (host:port) on which a node may listen.
@@ -204,9 +205,9 @@ func (c *Cluster) KillAll() {
 	}
 }
 
-// stop ends the processes of the nodes, and lets them write their CPU profiles.
+// stop ends the workers and the nodes, and lets them write their CPU profiles.
 func (c *Cluster) stop() (err error) {
-	for _, p := range c.processes {
+	for _, p := range slices.Concat(c.workers, c.processes) {
 		if p != nil {
 			p.closeInput()
 			err = errors.Join(err, p.cmd.Wait())

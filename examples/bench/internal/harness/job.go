@@ -56,8 +56,8 @@ type Job struct {
 	// Dir is an empty directory for the data of the nodes.
 	Dir string
 
-	// Keep is a directory in which the profiles product and busy keep their
-	// filled data for later jobs. If it is empty, each job fills its own.
+	// Keep is a directory in which the profiles product, busy and crowd keep
+	// their filled data for later jobs. If it is empty, each job fills its own.
 	Keep string
 
 	// Phases are the parts of the profile that run, or empty for all. Rate and
@@ -65,6 +65,9 @@ type Job struct {
 	Phases  []string
 	Rate    float64
 	Minutes int
+
+	// Online is the number of connected users in the profile crowd.
+	Online int
 
 	// Secret is the cluster secret of the nodes. [Job.Run] generates it.
 	Secret string
@@ -96,10 +99,11 @@ type Report struct {
 }
 
 // The first argument of a driver selects its role. The second argument is a
-// [Job] or a [NodeConfig] as JSON.
+// [Job], a [NodeConfig] or a workerConfig as JSON.
 const (
-	jobRole  = "job"
-	nodeRole = "node"
+	jobRole    = "job"
+	nodeRole   = "node"
+	workerRole = "worker"
 )
 
 // Run starts the driver at the given path, and passes each of its reports to
@@ -152,6 +156,10 @@ type Driver struct {
 	// OpenMessenger serves the profiles that measure a [Messenger].
 	OpenMessenger func(context.Context, *Cluster) (Messenger, error)
 
+	// NewWorker returns the receiver for the calls of [Cluster.StartWorker], as
+	// package net/rpc wants it. Its cluster has only the job and the addresses.
+	NewWorker func(ctx context.Context, c *Cluster, index int) (any, error)
+
 	// Profiles has the profiles that need the features of one system, by their
 	// names.
 	Profiles map[string]func(context.Context, *Cluster) error
@@ -160,10 +168,10 @@ type Driver struct {
 // IsDriverProcess reports whether this process was started as a driver. A test
 // binary then calls [Main] instead of running its tests.
 func IsDriverProcess() bool {
-	return len(os.Args) == 3 && (os.Args[1] == jobRole || os.Args[1] == nodeRole)
+	return len(os.Args) == 3 && slices.Contains([]string{jobRole, nodeRole, workerRole}, os.Args[1])
 }
 
-// Main runs the job or the node that the arguments describe, and exits.
+// Main runs the job, the node or the worker that the arguments describe, and exits.
 func Main(d Driver) {
 	// A terminal sends Ctrl-C to all processes, but they have to stop in order.
 	// So each process stops when its standard input ends. That also happens
@@ -176,6 +184,8 @@ func Main(d Driver) {
 		err = errors.New(`this is a driver; use "go -C examples/bench run ." instead`)
 	case os.Args[1] == jobRole:
 		err = runJob(d, os.Args[2])
+	case os.Args[1] == workerRole:
+		err = runWorker(d, os.Args[2])
 	default:
 		err = runNode(d, os.Args[2])
 		stopChildren()
@@ -258,7 +268,10 @@ func (r *reporter) send(report Report) {
 type process struct {
 	cmd *exec.Cmd
 	in  io.WriteCloser
-	out *json.Decoder
+
+	// out reads from rawOut. Use only one of them.
+	out    *json.Decoder
+	rawOut io.Reader
 }
 
 func startProcess(program []string, role string, argument any) (*process, error) {
@@ -273,11 +286,10 @@ func startProcess(program []string, role string, argument any) (*process, error)
 	if p.in, err = p.cmd.StdinPipe(); err != nil {
 		return nil, err
 	}
-	out, err := p.cmd.StdoutPipe()
-	if err != nil {
+	if p.rawOut, err = p.cmd.StdoutPipe(); err != nil {
 		return nil, err
 	}
-	p.out = json.NewDecoder(out)
+	p.out = json.NewDecoder(p.rawOut)
 	return p, p.cmd.Start()
 }
 

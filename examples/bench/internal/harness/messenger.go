@@ -159,7 +159,7 @@ func (r messengerRun) measureCrowd(
 	crowd.addFailedCalls(r.Cluster)
 	r.AddPercentiles("delivery", crowd.listLatencies(total))
 	r.AddPercentiles("message in another room", others.listLatencies(total))
-	r.AddFigure("cores", total.nodes.Seconds()/total.Elapsed.Seconds())
+	r.AddFigure("cores", total.Cores())
 	return total, nil
 }
 

@@ -73,6 +73,18 @@ func (t *Timings) AddDelivery(text string) bool {
 	return ok
 }
 
+// Restart returns what t has received since the last call, and goes on
+// collecting. It serves a worker, which cannot measure the nodes.
+func (t *Timings) Restart() (last Timed) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.current != nil {
+		last = *t.current
+	}
+	t.current = &Timed{Durations: map[string][]time.Duration{}}
+	return last
+}
+
 func (t *Timings) set(current *Timed) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -101,14 +113,6 @@ func (c *Cluster) MeasureDuring(t *Timings, work func() error) (r Timed, err err
 	t.set(nil)
 	r.Growth = g
 	return r, err
-}
-
-// MinutePrefix begins the name of a figure that belongs to one minute of a run.
-const MinutePrefix = "minute "
-
-// InMinute returns the name of a figure for one minute, beginning with 1.
-func InMinute(figure string, minute int) string {
-	return fmt.Sprint(MinutePrefix, minute, ": ", figure)
 }
 
 // P99 returns the 99th percentile of the durations with a name.

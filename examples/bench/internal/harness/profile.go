@@ -139,7 +139,7 @@ var Profiles = []Profile{
 	{
 		Name: "mix",
 		Help: `n browsers at all three nodes are in rooms of 2 to 50 members. They
-			send 100 real lines a second at random times. They also type, move their
+			send 100 lines of -texts a second at random times. They also type, move their
 			read markers and open the app. Then the highest rate is searched.`,
 		Systems:     []System{host("chat", WebSocket, 3)},
 		Sync:        cloudSync,
@@ -240,8 +240,18 @@ var Profiles = []Profile{
 		Name: "lively",
 		Help: `n members watch one room on one node, each over a WebSocket with TLS.
 			Random members send 20 messages a second, and so do 100 users in
-			rooms of two. In the column pages, watchers make the calls of a real page.
-			The next columns spread these pages over ten such rooms, or three nodes.`,
+			rooms of two. The watchers make the calls of a real page.`,
+		Systems:     []System{pages},
+		N:           []int{5000, 15_000},
+		Warm:        2 * time.Second,
+		For:         5 * time.Second,
+		Repetitions: 3,
+		run:         withMessenger(messengerRun.measureLively),
+	},
+	{
+		Name: "lively-variants",
+		Help: `The load of lively. The watchers of the column chat only listen. After pages,
+			two columns spread these pages over ten such rooms, or three nodes.`,
 		Systems:     []System{listeners, pages, tenRooms, host("3 nodes", WebSocket, 3), centrifuge, bare},
 		N:           []int{5000, 15_000},
 		Warm:        2 * time.Second,
@@ -276,9 +286,9 @@ var Profiles = []Profile{
 			immediately. Before each round, the former leader restarts and has
 			-warm to catch up.`,
 		Systems:     []System{chat, nats, etcd},
-		N:           []int{3},
+		N:           []int{5},
 		Warm:        2 * time.Second,
-		Repetitions: 3,
+		Repetitions: 1,
 		run:         withStore(storeRun.measureFailovers),
 	},
 	{
@@ -359,7 +369,7 @@ var Profiles = []Profile{
 	{
 		Name: "busy",
 		Help: `The traffic of mix on a product of n users, with a backup and a sink. Up
-			to 200,000 users have rooms with history. 3,000 of them are online, and
+			to 100,000 users have rooms with history. 3,000 of them are online, and
 			they come and go. See -keep. The phases are:
 			rate: a minute at 100 a second, then the highest rate in steps of -for.
 			steady: -minutes at -rate, with a base backup.
@@ -376,6 +386,24 @@ var Profiles = []Profile{
 		N:           []int{3000, 1_000_000},
 		Warm:        2 * time.Second,
 		For:         10 * time.Second,
+		Repetitions: 1,
+		NeedsTexts:  true,
+	},
+	{
+		Name: "crowd",
+		Help: `The product and the traffic of busy, but the users of -online are at five
+			nodes. At -rate, the leader is killed. The run fails if a send fails, or
+			unless all pages are live again within a minute. These phases follow:
+			rate: the rate doubles in two steps of -for, up to the highest one.
+			replace: at -rate, a node with an empty disk replaces the killed one.
+			restore: a node is restored from the backup.`,
+		Systems: []System{
+			{Title: "chat", Driver: "chat", Protocol: WebSocket, Nodes: 5, Authorizer: true, Backup: true, Sink: true},
+		},
+		Phases:      []string{"rate", "replace", "restore"},
+		N:           []int{1_000_000},
+		Warm:        2 * time.Second,
+		For:         8 * time.Second,
 		Repetitions: 1,
 		NeedsTexts:  true,
 	},

@@ -116,6 +116,9 @@ type Growth struct {
 	allocations, readsAndWrites uint64
 }
 
+// Cores returns the number of cores that the nodes have kept busy.
+func (g Growth) Cores() float64 { return g.nodes.Seconds() / g.Elapsed.Seconds() }
+
 // MeasureGrowth returns by how much the usage grows during work. collections is
 // the argument of [Cluster.TakeSample]. A node that is killed meanwhile does
 // not count.
