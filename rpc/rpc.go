@@ -143,13 +143,16 @@ func NewServer(o Options) *Server {
 	})
 
 	queue := o.TestQueue
+	subscribeQueue := o.TestQueue
 	if queue == nil {
 		queue = overload.NewQueue(m.Replica)
+		subscribeQueue = overload.NewQueue(nil) // a subscription needs neither the log nor a leader
 	}
 	o.Web.Queue = queue
 
 	handlers := handler.New(handler.Options{
 		Queue:          queue,
+		SubscribeQueue: subscribeQueue,
 		Replica:        m.Replica,
 		Hub:            m.Events,
 		Signals:        exchange,
@@ -157,6 +160,7 @@ func NewServer(o Options) *Server {
 		Failed:         m.Done(),
 		Policy:         o.Policy,
 		Stall:          reporter.CheckStall,
+		IsElecting:     reporter.IsElecting,
 		Freshness:      reporter.Freshness,
 		CompleteSince:  m.IsCompleteSince,
 		Status:         reporter.ClientStatus,
@@ -378,7 +382,7 @@ func (s *Server) catchUp(ctx context.Context) error {
 // updateLoop passes changes of the node's state on to the health servers, the
 // log and the connections, until Close.
 func (s *Server) updateLoop() {
-	fast := time.NewTicker(200 * time.Millisecond)
+	fast := time.NewTicker(operator.UpdateInterval)
 	slow := time.NewTicker(time.Second)
 	defer fast.Stop()
 	defer slow.Stop()
@@ -386,6 +390,7 @@ func (s *Server) updateLoop() {
 	for {
 		select {
 		case <-fast.C:
+			s.reporter.UpdateElection()
 			s.updateHealth()
 		case now := <-slow.C:
 			s.presence.UpdateServers()

@@ -407,7 +407,12 @@ type SubscribeResponse struct {
 	// The time of the cluster. Only set in frames without events.
 	ServerTime *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=server_time,json=serverTime,proto3" json:"server_time,omitempty"`
 	// Signals have no cursor, and no defined order relative to the events.
-	Signals       []*Signal `protobuf:"bytes,5,rep,name=signals,proto3" json:"signals,omitempty"`
+	Signals []*Signal `protobuf:"bytes,5,rep,name=signals,proto3" json:"signals,omitempty"`
+	// The cluster is electing a leader, so no node can make changes. Stay with
+	// this node, and hold back changes and signals until a frame lacks this field,
+	// or the stream ends. The node sends such a frame as soon as it knows a leader.
+	// Only set in frames without events.
+	Electing      bool `protobuf:"varint,6,opt,name=electing,proto3" json:"electing,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -468,6 +473,13 @@ func (x *SubscribeResponse) GetSignals() []*Signal {
 		return x.Signals
 	}
 	return nil
+}
+
+func (x *SubscribeResponse) GetElecting() bool {
+	if x != nil {
+		return x.Electing
+	}
+	return false
 }
 
 // Signal is a short-lived notice. Unlike an event, it is lost if the client is
@@ -1833,13 +1845,14 @@ const file_raftchat_v1_event_proto_rawDesc = "" +
 	"\x06cursor\x18\x01 \x01(\tR\x06cursor\x12%\n" +
 	"\x0epresence_users\x18\x03 \x03(\tR\rpresenceUsers\x12\x12\n" +
 	"\x04away\x18\x04 \x01(\bR\x04away\x12!\n" +
-	"\froom_signals\x18\x05 \x01(\bR\vroomSignals\"\xc3\x01\n" +
+	"\froom_signals\x18\x05 \x01(\bR\vroomSignals\"\xdf\x01\n" +
 	"\x11SubscribeResponse\x12*\n" +
 	"\x06events\x18\x01 \x03(\v2\x12.raftchat.v1.EventR\x06events\x12\x16\n" +
 	"\x06cursor\x18\x02 \x01(\tR\x06cursor\x12;\n" +
 	"\vserver_time\x18\x04 \x01(\v2\x1a.google.protobuf.TimestampR\n" +
 	"serverTime\x12-\n" +
-	"\asignals\x18\x05 \x03(\v2\x13.raftchat.v1.SignalR\asignals\"\xbd\x01\n" +
+	"\asignals\x18\x05 \x03(\v2\x13.raftchat.v1.SignalR\asignals\x12\x1a\n" +
+	"\belecting\x18\x06 \x01(\bR\belecting\"\xbd\x01\n" +
 	"\x06Signal\x123\n" +
 	"\bpresence\x18\x01 \x01(\v2\x15.raftchat.v1.PresenceH\x00R\bpresence\x12:\n" +
 	"\vuser_signal\x18\x02 \x01(\v2\x17.raftchat.v1.UserSignalH\x00R\n" +

@@ -107,10 +107,10 @@ type EventServiceClient interface {
 	//     a stream whose connection is broken, so a client that resumes should
 	//     retry.
 	//   - NO_LEADER (UNAVAILABLE): the node has not reached the cursor in time,
-	//     or it is stalled: for some seconds it has had no leader, lagged behind
-	//     or failed to call the leader. Resume on another node. All nodes may be
-	//     stalled, so a stalled node still serves a new stream for 2 seconds, or
-	//     longer if it has thousands of streams.
+	//     or it is stalled: for some seconds it has been cut off from a quorum,
+	//     lagged behind or failed to call the leader. Resume on another node. All
+	//     nodes may be stalled, so a stalled node still serves a new stream for 2
+	//     seconds, or longer if it has thousands of streams.
 	//   - UNAUTHENTICATED (UNAUTHENTICATED): also if the session ends during the
 	//     stream. If the application authenticates the caller, only the
 	//     application knows which client has logged out. So a logout ends all
@@ -314,10 +314,10 @@ type EventServiceServer interface {
 	//     a stream whose connection is broken, so a client that resumes should
 	//     retry.
 	//   - NO_LEADER (UNAVAILABLE): the node has not reached the cursor in time,
-	//     or it is stalled: for some seconds it has had no leader, lagged behind
-	//     or failed to call the leader. Resume on another node. All nodes may be
-	//     stalled, so a stalled node still serves a new stream for 2 seconds, or
-	//     longer if it has thousands of streams.
+	//     or it is stalled: for some seconds it has been cut off from a quorum,
+	//     lagged behind or failed to call the leader. Resume on another node. All
+	//     nodes may be stalled, so a stalled node still serves a new stream for 2
+	//     seconds, or longer if it has thousands of streams.
 	//   - UNAUTHENTICATED (UNAUTHENTICATED): also if the session ends during the
 	//     stream. If the application authenticates the caller, only the
 	//     application knows which client has logged out. So a logout ends all

@@ -47,6 +47,8 @@ func (c *Client) discoverNodes() {
 		// only open connections, because the calls that have failed connect to
 		// another node anyway. The next request can use that connection.
 		for retries := 0; ; retries++ {
+			c.endpoints.election.Wait(c.ctx) // until then, no node is ready
+
 			// A slow cluster gets only the requests of an idle client.
 			isSlow := c.endpoints.policy.IsSlow()
 			if isSlow {

@@ -29,8 +29,8 @@ const (
 // attempt, and must end when the client is closed.
 //
 // No attempt begins after the end of ctx, and the error then matches that of
-// ctx, wherever the call was waiting. While the cluster is slow, a signal is
-// dropped: the result is zero, and there is no error.
+// ctx, wherever the call was waiting. While the cluster is slow or elects, a
+// signal is dropped: the result is zero, and there is no error.
 func tryNodes[A any](ctx context.Context, c *Client, req proto.Message,
 	try func(ctx context.Context, a attempt) attemptResult[A]) (A, error) {
 	var zero A
@@ -110,6 +110,9 @@ type failedAttempt struct {
 // beginAttempt picks the node for the next attempt, or returns the error of the
 // call. The caller must release the connection.
 func (r *retries) beginAttempt(size int) (attempt, error) {
+	if err := r.awaitElection(); err != nil {
+		return attempt{}, err
+	}
 	if r.lastErr != nil {
 		if r.ctx.Err() != nil {
 			return attempt{}, r.giveUpError(r.lastErr)
@@ -126,6 +129,26 @@ func (r *retries) beginAttempt(size int) (attempt, error) {
 	}
 	limit.timeout = max(limit.timeout, r.timeout)
 	return attempt{waitLimit: limit, token: r.token.value, size: size, start: time.Now()}, nil
+}
+
+var errElecting = fmt.Errorf("%w: the cluster is electing a leader", chaterr.ErrNoLeader)
+
+// awaitElection holds a change back while the cluster elects, because an attempt
+// could only delay the election. It fails if the time of the call ends first.
+func (r *retries) awaitElection() error {
+	election := &r.client.endpoints.election
+	if !r.kind.IsStored() || !election.IsRunning() {
+		return nil
+	}
+	if err := r.limitTime(false); err != nil {
+		return err
+	}
+
+	r.lastErr = errElecting
+	if !election.Wait(r.ctx) {
+		return r.giveUpError(r.lastErr)
+	}
+	return nil
 }
 
 func (r *retries) recordSuccess(a attempt) {
@@ -382,7 +405,8 @@ func (r *retries) giveUpError(lastErr error) error {
 
 // drops reports whether the client drops a request instead of sending it.
 func (c *Client) drops(kind methodkind.Kind) bool {
-	return kind.IsSignal() && c.endpoints.policy.IsSlow() && c.ctx.Err() == nil
+	endpoints := &c.endpoints
+	return kind.IsSignal() && (endpoints.policy.IsSlow() || endpoints.election.IsRunning()) && c.ctx.Err() == nil
 }
 
 // needsSession reports whether a request acts as the user of its token. The

@@ -9,6 +9,16 @@ import (
 	"example.com/chat/internal/base/wait"
 )
 
+// ElectionSeenAt returns when this node has last seen that the other voters of a
+// quorum have no leader, or the zero time. It does not block.
+func (r *Replica) ElectionSeenAt() time.Time {
+	run := r.raft.Load()
+	if run == nil {
+		return time.Time{}
+	}
+	return run.replication.ElectionSeenAt()
+}
+
 // leaderRecordPrecision is the precision of a leaderRecord after a restart.
 const leaderRecordPrecision = 10 * time.Minute
 

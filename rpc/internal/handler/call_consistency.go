@@ -66,6 +66,9 @@ func (s *Service) waitApplied(ctx context.Context, index uint64) error {
 	if err := s.checkStall(ctx); err != nil {
 		return err
 	}
+	if s.electing.Load() && !byApplication(ctx) { // another node may have the entry
+		return errStalled
+	}
 	return s.waitInShare(ctx, s.userWaits, wait)
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/internal/base/connlimit"
+	"example.com/chat/internal/base/overload"
 	"example.com/chat/rpc/chatpb"
 	"example.com/chat/rpc/internal/guard"
 	"example.com/chat/rpc/internal/httpcall"
@@ -38,13 +39,20 @@ func (s *Service) admitCall(ctx context.Context, method string, req any) (contex
 		return s.authenticateCall(ctx, method)
 	}
 
+	// A client with a stream keeps its connection, and learns of elections. Behind
+	// the other calls, Subscribe would time out, and cost a new connection each time.
+	queue := s.options.Queue
+	if method == chatpb.EventService_Subscribe_FullMethodName {
+		queue = s.options.SubscribeQueue
+	}
+
 	start := time.Now()
-	err := s.waitTurn(ctx)
+	err := s.waitTurnIn(ctx, queue)
 	if errors.Is(err, context.Canceled) && isLastCall(ctx, method) {
 		deadline, _ := ctx.Deadline() // each unary call on a socket has one
 		detached, cancel := context.WithDeadline(context.WithoutCancel(ctx), deadline)
 		defer cancel()
-		err = s.waitTurn(detached)
+		err = s.waitTurnIn(detached, queue)
 	}
 
 	isRejected := s.servingContext(ctx).Err() != nil
@@ -76,7 +84,9 @@ func (s *Service) needsTurn(ctx context.Context) bool {
 
 // waitTurn waits in the queue, if needsTurn has asked for that. It also fails when
 // the node begins to reject calls, so that the queue delays no drain.
-func (s *Service) waitTurn(ctx context.Context) error {
+func (s *Service) waitTurn(ctx context.Context) error { return s.waitTurnIn(ctx, s.options.Queue) }
+
+func (s *Service) waitTurnIn(ctx context.Context, queue overload.Queue) error {
 	serving := s.servingContext(ctx)
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -90,7 +100,7 @@ func (s *Service) waitTurn(ctx context.Context) error {
 	if p, _ := peer.FromContext(ctx); client.isShared && p.Addr != nil {
 		conn, _ = netip.ParseAddrPort(p.Addr.String()) // other kinds of addresses have no port
 	}
-	return s.options.Queue.WaitCall(ctx, client.network, conn.Port())
+	return queue.WaitCall(ctx, client.network, conn.Port())
 }
 
 // queueDelay returns how long a call or its connection has waited in the queue.

@@ -3,6 +3,7 @@ package handler
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/rpc/internal/httpcall"
@@ -13,29 +14,72 @@ import (
 // the problem, so the node sends them to other nodes: it rejects changes and
 // the reads that would have to wait, and it ends its streams. The other reads
 // continue to work, because the other nodes may be stalled too.
+//
+// An election is not a stall, because the other nodes have no leader either. The
+// node keeps its clients, and its streams tell them when to wait and to continue.
+
+// overloadedStallTime is how long an overloaded node keeps its clients during a
+// stall. Without CPU time, all nodes lag and miss each other's responses. Their
+// clients would only change places, and each move costs a new connection.
+const overloadedStallTime = 10 * time.Second
+
+// overloadedElectionTime is how long an overloaded node has no leader before it
+// assumes an election.
+const overloadedElectionTime = 500 * time.Millisecond
 
 // errStalled sends a client to another node. Its text names no nodes, because
 // unauthenticated clients can receive it.
 var errStalled = fmt.Errorf("%w: this node is cut off from the leader, or lags behind; continue on another node",
 	chaterr.ErrNoLeader)
 
-// updateStall records in s.stalled whether the node is stalled, because a call
-// of checkStall for each delivery would cost too much. When a stall begins, it
-// wakes the Subscribe streams, which would otherwise go on waiting for events.
+// updateStall records whether the node is stalled or elects, because asking for
+// each delivery would cost too much. When a stall begins, and when an election
+// begins or ends, it wakes the Subscribe streams, which would otherwise go on
+// waiting for events.
 func (s *Service) updateStall() {
-	stalled := s.options.Stall() != nil
-	if wasStalled := s.stalled.Swap(stalled); stalled && !wasStalled {
+	if s.options.Stall() == nil {
+		s.stallStart.Store(nil)
+	} else if s.stallStart.Load() == nil {
+		s.stallStart.Store(new(time.Now()))
+	}
+
+	stalled := s.isStalled()
+	electing := !stalled && s.isElecting()
+	wasStalled := s.stalled.Swap(stalled)
+	wasElecting := s.electing.Swap(electing)
+	if (stalled && !wasStalled) || electing != wasElecting {
 		s.options.Hub.WakeAll()
 	}
+}
+
+// isElecting reports whether the clients should wait for a leader. On an
+// overloaded node, the votes that would show an election time out until the
+// clients wait. If that node is cut off, its stall ends the wait.
+func (s *Service) isElecting() bool {
+	if s.options.IsElecting != nil && s.options.IsElecting() {
+		return true
+	}
+	return s.options.Replica.LeaderlessFor() >= overloadedElectionTime && s.options.Queue.IsOverloaded()
 }
 
 // checkStall returns errStalled if the node is stalled. It returns nil for a
 // client within the process, because that client has no other node to go to.
 func (s *Service) checkStall(ctx context.Context) error {
-	if s.options.Stall() == nil || byApplication(ctx) {
+	if !s.isStalled() || byApplication(ctx) {
 		return nil
 	}
 	return errStalled
+}
+
+// isStalled reports whether the node must send its clients away.
+func (s *Service) isStalled() bool {
+	if s.options.Stall() == nil {
+		return false
+	}
+
+	start := s.stallStart.Load()
+	hasLasted := start != nil && time.Since(*start) >= overloadedStallTime
+	return hasLasted || !s.options.Queue.IsOverloaded()
 }
 
 // closeConnIfStalled closes the HTTP connection of a call after the response,

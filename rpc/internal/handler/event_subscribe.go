@@ -246,6 +246,7 @@ type eventStream struct {
 	earliestEnd                     time.Time // on a stalled node; see minStreamTime
 	nextHeartbeat, lastSessionCheck time.Time
 	expiry                          streamExpiry
+	saidElecting                    bool // in the last frame
 
 	presence           nodeinfo.Presence // of the caller on this stream
 	roomSignals        bool              // of the request
@@ -318,6 +319,9 @@ func (s *eventStream) subscribe(ctx context.Context) error {
 	s.timerEnd = s.nextWake(now)
 	s.timer = time.AfterFunc(s.timerEnd.Sub(now), s.sub.Wake)
 	s.stopWake = context.AfterFunc(ctx, s.sub.Wake)
+	if s.saidElecting != s.electing.Load() {
+		s.sub.Wake()
+	}
 	return nil
 }
 
@@ -520,7 +524,8 @@ func (s *eventStream) sendReady(ctx context.Context, batches []*fanout.Batch, no
 	if err := s.collectSignals(ctx); err != nil {
 		return err
 	}
-	if len(s.signals) == 0 && now.Before(s.nextHeartbeat) {
+	hasNews := len(s.signals) > 0 || s.saidElecting != s.electing.Load()
+	if !hasNews && now.Before(s.nextHeartbeat) {
 		return nil
 	}
 	s.nextHeartbeat = s.heartbeatAfter(now)
@@ -665,8 +670,8 @@ func (s *eventStream) sendShared(ctx context.Context, events []*frameEvent) erro
 }
 
 // sendEvents sends the events up to s.position, and s.signals, in frames that no
-// other stream shares. A frame without events serves as a heartbeat, and has the
-// time of the node.
+// other stream shares. A frame without events serves as a heartbeat, has the
+// time of the node, and tells of an election.
 func (s *eventStream) sendEvents(ctx context.Context, events []*frameEvent) error {
 	events, rest := cutFrame(events)
 	for len(rest) > 0 {
@@ -682,6 +687,7 @@ func (s *eventStream) sendEvents(ctx context.Context, events []*frameEvent) erro
 	s.signals = nil
 	if len(events) == 0 {
 		last.ServerTime = toTimestamp(s.nowMS())
+		last.Electing = s.electing.Load()
 	}
 	return s.sendFrame(ctx, last)
 }
@@ -690,6 +696,7 @@ func (s *eventStream) sendFrame(ctx context.Context, frame *chatpb.SubscribeResp
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
+	s.saidElecting = frame.Electing
 	return s.stream.Send(frame)
 }
 

@@ -105,6 +105,9 @@ type Options struct {
 	// service has a queue of its own.
 	Queue overload.Queue
 
+	// SubscribeQueue is where Subscribe waits instead. If it is nil, Queue serves.
+	SubscribeQueue overload.Queue
+
 	Policy
 
 	// Failed is closed when the node has failed permanently. All Subscribe and
@@ -116,6 +119,10 @@ type Options struct {
 	// service then sends its clients to other nodes. Stall must not block. If
 	// it is nil, the node never counts as stalled.
 	Stall func() error
+
+	// IsElecting reports whether the cluster is electing a leader. The streams
+	// then tell their clients to wait. It must not block, and may be nil.
+	IsElecting func() bool
 
 	// Freshness returns how old the state may be after the start of the node. It
 	// must not block. If it is nil, the node counts as CaughtUp.
@@ -185,7 +192,10 @@ type Service struct {
 	// found no user of the application.
 	noHostUserUpTo atomic.Uint64
 
+	stallStart atomic.Pointer[time.Time] // nil unless Options.Stall fails
+
 	stalled      atomic.Bool  // see updateStall
+	electing     atomic.Bool  // see updateStall
 	eventStreams atomic.Int64 // number of Subscribe streams
 	frames       frameCache   // of the Subscribe streams
 	lastLogins   lastLogins
@@ -215,6 +225,9 @@ func New(o Options) *Service {
 	}
 	if o.Queue == nil {
 		o.Queue = overload.NewQueue(nil)
+	}
+	if o.SubscribeQueue == nil {
+		o.SubscribeQueue = o.Queue
 	}
 	if o.Stall == nil {
 		o.Stall = func() error { return nil }

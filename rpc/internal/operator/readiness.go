@@ -117,6 +117,7 @@ func (r *Reporter) withURLError(err error) error {
 // CheckStall returns an error that wraps ErrNoLeader if the node has received
 // no new entries, or could not pass changes on, for longer than an election
 // takes, or if its disk hangs. Its clients are better off on another node then.
+// That is not so while a quorum has no leader; see [Reporter.IsElecting].
 func (r *Reporter) CheckStall() error {
 	o := r.options
 	if o.Machine.Replica.DiskStall() != nil { // only the finding names the file, because clients read this text
@@ -129,7 +130,7 @@ func (r *Reporter) CheckStall() error {
 		return fmt.Errorf("%w: %s has just given up its leadership because of a fault of its network or disk",
 			chaterr.ErrNoLeader, o.NodeID)
 	}
-	if o.Machine.Replica.LeaderlessFor() >= o.StallTimeout {
+	if o.Machine.Replica.LeaderlessFor() >= o.StallTimeout && r.isCutOff() {
 		return chaterr.ErrNoLeader
 	}
 	return nil

@@ -52,8 +52,8 @@ type Options struct {
 
 	// Heartbeat is raft's heartbeat timeout.
 	Heartbeat time.Duration
-	// StallTimeout is how long the node may know no leader before it sends its
-	// clients away.
+	// StallTimeout is how long the node may see neither a leader nor an election
+	// before it sends its clients away.
 	StallTimeout time.Duration
 	// Closed is closed by Close of the node.
 	Closed <-chan struct{}
@@ -69,6 +69,7 @@ type Reporter struct {
 	monitor    *monitor
 	disk       *diskMonitor
 	starvation *starvationMonitor
+	election   *electionMonitor
 	log        *findingLog // used only by Update
 
 	// These fields are set before the node starts.
@@ -94,6 +95,7 @@ func NewReporter(o Options) *Reporter {
 		monitor:    newMonitor(o.NodeID, m.Dir.Space, m.Jobs.Disk.Low, o.PeerTLS),
 		disk:       newDiskMonitor(o.NodeID, o.Heartbeat, m.Dir.Probe),
 		starvation: &starvationMonitor{nodeID: o.NodeID},
+		election:   newElectionMonitor(o.StallTimeout),
 		log:        newFindingLog(o.Logger.Named("diagnosis")),
 		finders: []func() []cluster.Finding{
 			m.Replica.Findings, m.Jobs.ConsistencyCheck.Findings, m.Bucket.Findings, m.Backup.Findings,

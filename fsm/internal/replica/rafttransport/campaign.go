@@ -39,6 +39,8 @@ type campaigner struct {
 	timeout time.Duration // Options.HeartbeatTimeout
 	wake    chan struct{} // one slot; ends the wait of run
 
+	election electionWatch
+
 	mu          sync.Mutex                  // guards the fields below
 	request     *raft.RequestPreVoteRequest // of the running campaign, or nil
 	wonTerm     uint64                      // of the last campaign that has begun an election
@@ -185,6 +187,7 @@ func (c *campaigner) askVoter(
 	for retries := 0; ; retries++ {
 		var resp raft.RequestPreVoteResponse
 		if err := c.inbox.network.RequestPreVote(s.ID, s.Address, req, &resp); err == nil && resp.Granted {
+			c.recordLeaderless(s.ID)
 			granted <- struct{}{}
 			return
 		}

@@ -25,6 +25,7 @@ import (
 
 // preVote responds to a request for a pre-vote. The caller holds the slot.
 func (i *inbox) preVote(req *raft.RequestPreVoteRequest) (any, error) {
+	i.campaigner.recordLeaderless(raft.ServerID(req.ID))
 	response, err := i.callRaft(i.admitPreVote(*req), nil)
 	resp, ok := response.(*raft.RequestPreVoteResponse)
 
@@ -42,6 +43,7 @@ func (i *inbox) preVote(req *raft.RequestPreVoteRequest) (any, error) {
 
 // vote responds to a request for a vote. The caller holds the slot.
 func (i *inbox) vote(req *raft.RequestVoteRequest) (any, error) {
+	i.campaigner.recordLeaderless(raft.ServerID(req.ID))
 	response, err := i.callRaft(i.admitVote(*req), nil)
 
 	// A campaign for the next term would depose the winner of this election,

@@ -25,6 +25,8 @@ const send = (client) => client.messages.send({ text: "hello" });
  */
 class SlowNode {
   openSockets = new Set();
+  frame = heartbeat; // on sockets
+  failure; // of each call on a socket
   #busyUntil = 0;
   #pauseEnd = 0;
 
@@ -104,7 +106,8 @@ class FakeSocket {
     this.#pending.add(id);
     const isStream = method.endsWith("/Subscribe");
     await this.#node.work(isStream ? "streams" : "socketCalls");
-    if (isStream) this.#node.beat(() => this.#respond(id, { case: "frame", value: heartbeat }));
+    if (isStream) this.#node.beat(() => this.#respond(id, { case: "frame", value: this.#node.frame }));
+    else if (this.#node.failure) await this.#finish(id, { case: "failure", value: this.#node.failure });
     else await this.#finish(id, { case: "response", value: new Uint8Array() });
   }
 
@@ -518,4 +521,55 @@ test("a page leaves one slow node of three, and forgets its slowness", async (t)
   cluster.nodes.find((n) => n.openSockets.size).pause(1e6);
   const time = await cluster.finish(send(page));
   assert.ok(time < 3_000, `the send took ${time} ms`);
+});
+
+/** beginElection returns a page whose node has said that the cluster elects. */
+async function beginElection(cluster) {
+  const { page, node } = await cluster.openLivePage();
+  node.frame = { ...heartbeat, electing: true };
+  await cluster.until(() => page.lacksLeader);
+  return { page, node };
+}
+
+test("changes wait for the end of an election, and reads do not", async (t) => {
+  const cluster = new Cluster(t, 3);
+  const { page, node } = await beginElection(cluster);
+  const sent = send(page);
+  await cluster.finish(page.sendSignal({ name: "typing" }));
+  await cluster.advance(20_000);
+  await assert.rejects(cluster.finish(page.messages.send({}, { timeoutMs: 1_000 })), { reason: "NO_LEADER" });
+  assert.deepEqual(cluster.takeLoad(), noLoad);
+
+  await cluster.finish(page.messages.listMessages({}));
+  node.frame = heartbeat;
+  await cluster.finish(sent);
+  assert.deepEqual(cluster.takeLoad(), { ...noLoad, socketCalls: 2 });
+  assert.ok(!page.lacksLeader);
+});
+
+test("changes leave a node that freezes during an election", async (t) => {
+  const cluster = new Cluster(t, 3);
+  const { page, node } = await beginElection(cluster);
+  node.pause(100_000);
+  await cluster.finish(send(page));
+  const { socketCalls, httpCalls } = cluster.takeLoad();
+  assert.equal(socketCalls + httpCalls, 1);
+});
+
+test("only the word of a node means that it lacks a leader", async (t) => {
+  const cluster = new Cluster(t, 1);
+  const { page, node } = await cluster.openLivePage();
+  node.enqueue(5_000);
+  const sent = send(page);
+  await cluster.advance(4_000);
+  assert.ok(!page.lacksLeader);
+  await cluster.finish(sent);
+
+  node.failure = { code: 14, reason: "NO_LEADER" };
+  const held = send(page);
+  await cluster.until(() => page.lacksLeader);
+  node.failure = { code: 8, reason: "RATE_LIMITED", retryDelay: { seconds: 1n } };
+  await cluster.until(() => !page.lacksLeader);
+  node.failure = undefined;
+  await cluster.finish(held);
 });

@@ -265,6 +265,17 @@ export class Client {
     return this.#transport;
   }
 
+  /**
+   * Whether a node has said that it cannot make changes: the cluster elects, or
+   * the last change has failed with NO_LEADER.
+   *
+   * @internal
+   */
+  get lacksLeader(): boolean {
+    const { isRunning, blocksChanges } = this.#session.election;
+    return isRunning || blocksChanges;
+  }
+
   /** The absolute URLs of {@link Options.endpoints}. */
   get endpoints(): readonly string[] {
     return this.#endpoints;

@@ -60,7 +60,7 @@ export interface Call {
    */
   isHarmless?: boolean;
 
-  /** Whether the call fails with errDropped while the cluster is slow. */
+  /** Whether the call fails with errDropped while the cluster is slow or elects. */
   isSignal?: boolean;
   replacesSession?: boolean;
 
@@ -75,6 +75,8 @@ export interface Call {
 }
 
 export const errDropped = new ChatError("OVERLOADED", "the cluster is slow, so the signal was dropped");
+
+const errElecting = new ChatError("NO_LEADER", "the cluster is electing a leader");
 
 /** Run makes one attempt. isAfterTimeout says that an earlier one has timed out. */
 export type Run<T> = (endpoint: Endpoint, attempt: Attempt, isAfterTimeout: boolean) => Promise<T>;
@@ -133,10 +135,17 @@ export class Retries {
 
   async #makeAttempts<T>(run: Run<T>): Promise<T> {
     const { signal, transfer, header, isSignal } = this.#call;
+    const { election } = this.#session;
     for (;;) {
+      // An attempt of a change could only delay the election.
+      if (election.isRunning && this.#isChange) {
+        this.#lastError = errElecting;
+        await this.#wait(election.wait(this.#limit.ended));
+      }
+
       if (this.#tokens) await this.#updateToken(this.#tokens);
       throwIfAborted(signal);
-      if (isSignal && this.#endpoints.policy.isSlow) throw errDropped;
+      if (isSignal && (this.#endpoints.policy.isSlow || election.isRunning)) throw errDropped;
 
       const endpoint = this.#endpoints.pick(!this.#tried.size);
       this.#tried.add(endpoint);
@@ -167,6 +176,10 @@ export class Retries {
     }
   }
 
+  get #isChange(): boolean {
+    return !!this.#call.changesState && !this.#call.isSignal;
+  }
+
   async #updateToken(tokens: AttemptTokens) {
     throwIfAborted(this.#call.signal);
     try {
@@ -195,10 +208,11 @@ export class Retries {
   }
 
   #recordSuccess(endpoint: Endpoint, watchdog: Watchdog) {
-    const { ownTimeout, changesState, isSignal } = this.#call;
+    const { ownTimeout } = this.#call;
     const { policy } = this.#endpoints;
     if (!ownTimeout) policy.recordResponse(watchdog.waitTime);
-    policy.recordSuccess(!!changesState && !isSignal);
+    policy.recordSuccess(this.#isChange);
+    if (this.#isChange) this.#session.election.blocksChanges = false;
     this.#endpoints.markWorking(endpoint);
 
     // The cluster is fast, so the nodes that have not responded are down.
@@ -209,6 +223,7 @@ export class Retries {
     const { ownTimeout, changesState, transfer } = this.#call;
     if (!ownTimeout) this.#endpoints.learnFromFailure(watchdog, failure);
     if (transfer) this.#extendTransfer(watchdog, transfer.position);
+    if (this.#isChange && failure.byChat) this.#session.election.blocksChanges = failure.error.reason === "NO_LEADER";
 
     if (watchdog.timedOut) {
       this.#timedOut.add(endpoint);

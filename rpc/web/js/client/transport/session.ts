@@ -3,6 +3,7 @@ import { clusterOf, indexOf } from "../base/cursor.ts";
 import { ChatError, reason } from "../base/errors.ts";
 import type { SubscribeResponse } from "../../gen/raftchat/v1/event_pb.ts";
 import type { Checkpoint } from "./checkpoint.ts";
+import { Election } from "./election.ts";
 import type { TokenSource } from "./renewal.ts";
 
 /** Login lasts until the client logs out, or logs in as another user. */
@@ -33,6 +34,8 @@ export class Session {
 
   /** These functions get the account of a new login, before any call uses it. */
   readonly onLogin = new Set<(account: string) => void>();
+
+  readonly election = new Election();
 
   #token = "";
   #login = new AbortController();
@@ -183,5 +186,6 @@ export class Session {
     this.cluster = clusterOf(frame.cursor);
     this.updateIndex(indexOf(frame.cursor));
     this.updateClock(frame.serverTime);
+    this.election.record(frame.electing);
   }
 }

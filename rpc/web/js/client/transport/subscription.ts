@@ -101,6 +101,7 @@ async function* readStreams(
     const { fields, changed } = o.request;
     const headers = t.session.headers(token);
     let hasFrames = false;
+    let isElecting = false; // in the last frame
     let cause: unknown;
     try {
       const attempt = { headers, signal: anySignal(o.signal, watchdog.signal, changed), watchdog };
@@ -109,6 +110,7 @@ async function* readStreams(
         t.endpoints.policy.recordSuccess(hasFrames); // Without a leader, a node soon ends a stream.
         t.endpoints.markWorking(endpoint);
         t.session.updateFromFrame(frame);
+        isElecting = frame.electing;
         accepted = true;
         leaderless = undefined;
         limited.update(false);
@@ -155,6 +157,7 @@ async function* readStreams(
     } finally {
       endpoint.watchdogs.delete(watchdog);
       watchdog.stop();
+      if (isElecting) t.session.election.record(false);
     }
 
     // A node without a leader still responds, so the subscription remains live

@@ -1,0 +1,98 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/alecthomas/assert/v2"
+
+	"example.com/chat/internal/dev/must"
+	"example.com/chat/rpc/chatpb"
+	"example.com/chat/rpc/internal/retry"
+)
+
+// subscribeDuringElection returns a client whose node says that it elects, until
+// the test passes that node the rest of the stream.
+func subscribeDuringElection(t *testing.T) (cl *Client, a, b *fakeNode, rest chan<- func(subscribeServer) error) {
+	t.Helper()
+	c := newFakeCluster(t)
+	a = c.startNode("a:1")
+	b = c.startNode("b:1")
+	b.subscribe = sendFrames(nil, messageFrame(1, 0))
+
+	next := make(chan func(subscribeServer) error, 1)
+	a.subscribe = func(_ int, _ *chatpb.SubscribeRequest, s subscribeServer) error {
+		for s.Send(&chatpb.SubscribeResponse{Cursor: cursorAt(0), Electing: true}) == nil {
+			select {
+			case f := <-next:
+				return f(s)
+			case <-s.Context().Done():
+			case <-time.After(retry.HeartbeatInterval):
+			}
+		}
+		return nil
+	}
+
+	cl = c.newClient(a, b)
+	must.Get(cl.Subscribe(t.Context(), SubscribeOptions{}))
+	return cl, a, b, next
+}
+
+func countCalls(n *fakeNode) int {
+	calls, _ := n.recordedCalls()
+	return len(calls)
+}
+
+func TestElection_ChangesWait(t *testing.T) {
+	for name, c := range map[string]struct {
+		rest     func(subscribeServer) error
+		atA, atB int
+	}{
+		"the node has a leader": {
+			rest: func(s subscribeServer) error { return sendFrames(nil, messageFrame(1, 0))(0, nil, s) },
+			atA:  1,
+		},
+		"the node freezes": {
+			rest: func(s subscribeServer) error { return waitDone(s.Context()) },
+			atB:  1,
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				cl, a, b, rest := subscribeDuringElection(t)
+				sent := make(chan error)
+				go func() { sent <- trySend(t.Context(), cl) }()
+
+				time.Sleep(3*retry.HeartbeatInterval + time.Second)
+				assert.NoError(t, cl.SendSignal(t.Context(), ToRoom("r1"), "typing", nil))
+				assert.Equal(t, 0, countCalls(a)+countCalls(b))
+
+				rest <- c.rest
+				assert.NoError(t, <-sent)
+				assert.Equal(t, c.atA, countCalls(a))
+				assert.Equal(t, c.atB, countCalls(b))
+			})
+		})
+	}
+}
+
+func TestElection_ReadsAndDeadlines(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cl, a, _, _ := subscribeDuringElection(t)
+		const list = chatpb.MessageService_ListMessages_FullMethodName
+		assert.NoError(t, cl.Invoke(t.Context(), list, &chatpb.ListMessagesRequest{}, &chatpb.ListMessagesResponse{}))
+
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		for _, ctx := range []context.Context{ctx, t.Context()} {
+			err := trySend(ctx, cl)
+			assert.IsError(t, err, context.DeadlineExceeded)
+			assert.IsError(t, err, ErrNoLeader)
+			assert.False(t, errors.Is(err, ErrUnknownOutcome))
+		}
+		assert.Equal(t, 1, countCalls(a))
+	})
+}

@@ -1,0 +1,75 @@
+package handler
+
+import (
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/alecthomas/assert/v2"
+	"go.uber.org/zap"
+
+	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/base/overload"
+	"example.com/chat/internal/dev/must"
+)
+
+type leaderlessReplica struct{ Replica }
+
+func (leaderlessReplica) LeaderlessFor() time.Duration { return time.Second }
+
+// An overloaded node without a leader has its clients wait, but not forever.
+func TestStall_Overloaded(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := newTestHost(t, zap.NewNop())
+		h.options.Queue = overload.NewTestQueue(func() {})
+		h.options.Stall = func() error { return chaterr.ErrNoLeader }
+		h.options.Replica = leaderlessReplica{h.options.Replica}
+		h.UpdateHealth(false, false)
+		assert.NoError(t, h.checkStall(t.Context()))
+		assert.True(t, h.electing.Load())
+
+		time.Sleep(overloadedStallTime)
+		h.UpdateHealth(false, false)
+		assert.False(t, h.electing.Load())
+		assert.IsError(t, h.checkStall(t.Context()), chaterr.ErrNoLeader)
+	})
+}
+
+func TestSubscribe_OwnQueue(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := newTestHost(t, zap.NewNop())
+		bob := h.newUser("bob")
+		var callTurns, subscribeTurns atomic.Int64
+		h.options.Queue = overload.NewTestQueue(func() { callTurns.Add(1) })
+		h.options.SubscribeQueue = overload.NewTestQueue(func() { subscribeTurns.Add(1) })
+
+		h.mustSubscribe(bob, "")
+		assert.Equal(t, 0, callTurns.Load())
+		assert.Equal(t, 1, subscribeTurns.Load())
+	})
+}
+
+// A stream tells of the beginning and the end of an election at once. But a node
+// that elects gets no new entries, so it does not wait for a newer cursor.
+func TestSubscribe_Election(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := newTestHost(t, zap.NewNop())
+		bob := h.newUser("bob")
+		stream, _ := h.mustSubscribe(bob, "")
+		time.Sleep(minStreamTime)
+		announce := func(isElecting bool) {
+			t.Helper()
+			start := time.Now()
+			h.options.IsElecting = func() bool { return isElecting }
+			h.UpdateHealth(false, false)
+			frame := must.Get(stream.Recv())
+			assert.Equal(t, isElecting, frame.Electing)
+			assert.Zero(t, time.Since(start))
+		}
+
+		announce(true)
+		assert.IsError(t, h.waitApplied(t.Context(), h.options.Replica.Applied()+1), errStalled)
+		announce(false)
+	})
+}
