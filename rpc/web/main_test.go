@@ -1,0 +1,10 @@
+package web
+
+import (
+	"os"
+	"testing"
+
+	"example.com/chat/internal/dev/heavy"
+)
+
+func TestMain(m *testing.M) { os.Exit(heavy.Run(m)) }
