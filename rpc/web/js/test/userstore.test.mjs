@@ -133,15 +133,15 @@ test("a session without its key keeps the old texts of its user", (t) => {
 test("the plain texts of other users are removed after 30 days", (t) => {
   t.mock.timers.enable({ apis: ["Date"], now: 1_800_000_000_000 });
   const entry = (days) => ({ time: Date.now() - days * 86_400_000 });
-  const kept = { "draft a": entry(30), "mixed outbox": [entry(31), entry(1)], journal: { changes: [] } };
-  const old = { "draft b": entry(31), outbox: [entry(31)] };
+  const kept = { "draft a": entry(30), "mixed outbox": [entry(31), entry(1)], journal: { changes: [entry(1)] } };
+  const old = { "draft b": entry(31), outbox: [entry(31)], "old journal": { changes: [entry(31)] } };
   for (const [name, value] of Object.entries({ ...kept, ...old })) {
     for (const user of ["ann", "ben"]) open(undefined, undefined, user).setItem(name, JSON.stringify(value));
   }
 
   removeOldPlainTexts("ben");
   assert.deepEqual(open().keys(), Object.keys(kept));
-  assert.equal(open(undefined, undefined, "ben").keys().length, 5);
+  assert.equal(open(undefined, undefined, "ben").keys().length, 6);
 });
 
 test("a file of any size returns whole, and only with its secret", async () => {

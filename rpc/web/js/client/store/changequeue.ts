@@ -86,7 +86,8 @@ export class ChangeQueue {
     const id = client.newOperationId();
     const order = (changes.at(-1)?.order ?? 0) + 1;
     if (marker) this.#markers.set(id, marker.sent);
-    changes.push({ id, change, order, checkpoint, base: this.#findBase(change), readSeq: marker?.seq });
+    const base = this.#findBase(change);
+    changes.push({ id, time: Date.now(), change, order, checkpoint, base, readSeq: marker?.seq });
     this.#sync();
     return this.#views.get(id)!;
   }

@@ -4,6 +4,7 @@ import type { Base, Change, Withdrawal } from "./changes.ts";
 /** StoredChange is a change that is waiting, or has failed. */
 export interface StoredChange {
   id: string; // the operation ID
+  time: number; // by the device's clock, so that an abandoned journal can be removed
   change: Change | Withdrawal;
 
   /** The place in the order of all tabs. It grows even if the clock goes back. */

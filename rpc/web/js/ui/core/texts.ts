@@ -111,8 +111,8 @@ export function removeTexts(user: string) {
 }
 
 /**
- * removeOldPlainTexts removes the old plain drafts and outboxes of other users.
- * Only a login of their user could encrypt them, and it may never come.
+ * removeOldPlainTexts removes the old plain drafts, outboxes and journals of other
+ * users. Only a login of their user could encrypt them, and it may never come.
  */
 export function removeOldPlainTexts(presentUser: string) {
   const isOld = ({ time }: { time: number }) => Date.now() - time > maxIdleDays * 86_400_000;
@@ -121,7 +121,8 @@ export function removeOldPlainTexts(presentUser: string) {
 
     const texts = plainTexts(user);
     for (const key of texts.keys()) {
-      if (attempt(() => [JSON.parse(texts.getItem(key)!)].flat().every(isOld))) texts.removeItem(key);
+      const value = attempt(() => JSON.parse(texts.getItem(key)!));
+      if (attempt(() => [value.changes ?? value].flat().every(isOld))) texts.removeItem(key);
     }
   }
 }
