@@ -14,5 +14,5 @@
   marked: MIT
   temml: MIT
 */
-import "./ui/chunk-A2CD5ZV4.js";
-export * from "./ui/index-7XEJI62R.js";
+import "./ui/chunk-26HPI527.js";
+export * from "./ui/index-VCLIFSOW.js";
