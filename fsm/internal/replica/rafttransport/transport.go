@@ -156,8 +156,8 @@ func NewTransport(network Network, o Options) *Transport {
 // Start begins to pass the requests of other nodes to r, the raft that uses
 // this transport.
 func (t *Transport) Start(r *raft.Raft) {
-	t.raft.Store(r)
 	t.inbox.raft = r
+	t.raft.Store(r) // other goroutines use the inbox as soon as they see this
 	go t.inbox.run()
 	go t.inbox.campaigner.run()
 }
