@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/metadata"
 
+	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/internal/base/grpcerr"
 	"example.com/chat/internal/dev/must"
 	"example.com/chat/rpc/chatpb"
@@ -72,5 +73,25 @@ func TestElecting_CutOffNodeSendsClientsAway(t *testing.T) {
 		}
 		assert.Equal(t, "NO_LEADER", grpcerr.Reason(err))
 		setSyncTime(0, followers...)
+	})
+}
+
+// The application's subscriptions outlive a drain. Its calls must still fail
+// soon without a leader, or they would delay the end of the process.
+func TestElecting_DrainedNodeHoldsNothingBack(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := chattest.New(t, 3)
+		node := c.Others(c.Leader())[0]
+		bob := must.Get(node.Client(t.Context(), "bob"))
+		defer bob.Close()
+		room := must.Get(bob.CreateRoom(t.Context(), "room"))
+		subscription := must.Get(bob.Subscribe(t.Context(), client.SubscribeOptions{}))
+		defer subscription.Close()
+		followers, _ := beginLongElection(t, c, c.Client("alice"))
+		defer setSyncTime(0, followers...)
+
+		_ = node.Drain(within(t, time.Second)) // it cannot hand anything over
+		_, err := bob.Send(within(t, 5*time.Second), client.ToRoom(room.ID), client.Draft{Text: "hello"})
+		assert.IsError(t, err, chaterr.ErrClusterStopped)
 	})
 }

@@ -56,10 +56,17 @@ func (s *Service) updateStall() {
 // overloaded node, the votes that would show an election time out until the
 // clients wait. If that node is cut off, its stall ends the wait.
 func (s *Service) isElecting() bool {
-	if s.options.IsElecting != nil && s.options.IsElecting() {
+	replica := s.options.Replica
+	switch {
+	case s.Draining(): // the application's calls must fail, so that its process can end
+		return false
+	case s.options.IsElecting != nil && s.options.IsElecting():
 		return true
+	case replica.Leader() != "": // LeaderlessFor also counts the time in which the disk hangs
+		return false
+	default:
+		return replica.LeaderlessFor() >= overloadedElectionTime && s.options.Queue.IsOverloaded()
 	}
-	return s.options.Replica.LeaderlessFor() >= overloadedElectionTime && s.options.Queue.IsOverloaded()
 }
 
 // checkStall returns errStalled if the node is stalled. It returns nil for a

@@ -14,7 +14,13 @@ import (
 	"example.com/chat/internal/dev/must"
 )
 
-type leaderlessReplica struct{ Replica }
+// leaderlessReplica learns nothing from a leader. If it knows one, its disk hangs.
+type leaderlessReplica struct {
+	Replica
+	leader string
+}
+
+func (r leaderlessReplica) Leader() string { return r.leader }
 
 func (leaderlessReplica) LeaderlessFor() time.Duration { return time.Second }
 
@@ -24,7 +30,7 @@ func TestStall_Overloaded(t *testing.T) {
 		h := newTestHost(t, zap.NewNop())
 		h.options.Queue = overload.NewTestQueue(func() {})
 		h.options.Stall = func() error { return chaterr.ErrNoLeader }
-		h.options.Replica = leaderlessReplica{h.options.Replica}
+		h.options.Replica = leaderlessReplica{Replica: h.options.Replica}
 		h.UpdateHealth(false, false)
 		assert.NoError(t, h.checkStall(t.Context()))
 		assert.True(t, h.electing.Load())
@@ -33,6 +39,18 @@ func TestStall_Overloaded(t *testing.T) {
 		h.UpdateHealth(false, false)
 		assert.False(t, h.electing.Load())
 		assert.IsError(t, h.checkStall(t.Context()), chaterr.ErrNoLeader)
+	})
+}
+
+// The other nodes have a leader, so the changes must not wait for this one.
+func TestStall_HangingDiskIsNoElection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := newTestHost(t, zap.NewNop())
+		h.options.Queue = overload.NewTestQueue(func() {})
+		h.options.Stall = func() error { return chaterr.ErrNoLeader }
+		h.options.Replica = leaderlessReplica{Replica: h.options.Replica, leader: "other"}
+		h.UpdateHealth(false, false)
+		assert.False(t, h.electing.Load())
 	})
 }
 
