@@ -36,9 +36,9 @@ type Signal struct {
 // can send a burst of 50 signals, and then 10 per second.
 //
 // Signals are not stored. If a node fails, a signal may be lost or arrive
-// twice. While the cluster is slow, the client or the node drops signals without
-// an error. Nobody receives a signal for a direct room or a thread that does not
-// exist yet.
+// twice. While the cluster is slow or elects a leader, the client or the node
+// drops signals without an error. Nobody receives a signal for a direct room or
+// a thread that does not exist yet.
 //
 // Errors: [ErrNoSuchRoom], [ErrNoSuchUser], [ErrNoSuchMessage], [ErrNotMember],
 // [ErrNotAllowed] if this user may not send messages to the room, [ErrLimit] if
