@@ -178,7 +178,7 @@ func TestSocketConn_PingsJoinWrites(t *testing.T) {
 		go func() {
 			buffered := bufio.NewReader(client)
 			for {
-				frame, err := ws.ReadFrame(buffered)
+				frame, err := ws.ReadFrame(buffered) //nolint:staticcheck // The peer is our own code, so its lengths are safe.
 				if err != nil {
 					return
 				}
