@@ -161,6 +161,7 @@ func NewServer(o Options) *Server {
 		Policy:         o.Policy,
 		Stall:          reporter.CheckStall,
 		IsElecting:     reporter.IsElecting,
+		ReachesQuorum:  reporter.ReachesQuorum,
 		Freshness:      reporter.Freshness,
 		CompleteSince:  m.IsCompleteSince,
 		Status:         reporter.ClientStatus,

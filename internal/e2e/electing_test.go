@@ -10,33 +10,46 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/metadata"
 
+	"example.com/chat"
 	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/internal/base/grpcerr"
+	"example.com/chat/internal/base/overload"
 	"example.com/chat/internal/dev/must"
 	"example.com/chat/rpc/chatpb"
 	"example.com/chat/rpc/chattest"
 	"example.com/chat/rpc/client"
 )
 
+// subscribeAt returns a stream that stays at one node, after its first frame.
+func subscribeAt(
+	t *testing.T, c *chattest.Cluster, n *chattest.Node, user *client.Client,
+) grpc.ServerStreamingClient[chatpb.SubscribeResponse] {
+	t.Helper()
+	conn := must.Get(grpc.NewClient("passthrough:///"+n.Addr,
+		grpc.WithContextDialer(c.Dialer("page")), grpc.WithTransportCredentials(insecure.NewCredentials())))
+	t.Cleanup(func() { must.Do(conn.Close()) })
+
+	ctx := metadata.AppendToOutgoingContext(within(t, 5*time.Minute), "authorization", "Bearer "+user.Token())
+	stream := must.Get(chatpb.NewEventServiceClient(conn).Subscribe(ctx, &chatpb.SubscribeRequest{}))
+	assert.False(t, must.Get(stream.Recv()).Electing)
+	return stream
+}
+
 // beginLongElection kills the leader while the disks are too slow to elect
-// another. It returns a stream of a follower that has said so for half a minute.
+// another. It returns a stream of a follower that has said so for ten seconds.
+// Later, syncs can pile up until a voter is silent for so long that it counts as
+// gone.
 func beginLongElection(t *testing.T, c *chattest.Cluster, user *client.Client) (
 	followers []*chattest.Node, stream grpc.ServerStreamingClient[chatpb.SubscribeResponse],
 ) {
 	t.Helper()
 	leader := c.Leader()
 	followers = c.Others(leader)
-	conn := must.Get(grpc.NewClient("passthrough:///"+followers[0].Addr,
-		grpc.WithContextDialer(c.Dialer("page")), grpc.WithTransportCredentials(insecure.NewCredentials())))
-	t.Cleanup(func() { must.Do(conn.Close()) })
-
-	ctx := metadata.AppendToOutgoingContext(within(t, 5*time.Minute), "authorization", "Bearer "+user.Token())
-	stream = must.Get(chatpb.NewEventServiceClient(conn).Subscribe(ctx, &chatpb.SubscribeRequest{}))
-	assert.False(t, must.Get(stream.Recv()).Electing)
+	stream = subscribeAt(t, c, followers[0], user)
 
 	setSyncTime(800*time.Millisecond, followers...)
 	leader.Kill()
-	for range 7 {
+	for range 3 {
 		assert.True(t, must.Get(stream.Recv()).Electing)
 	}
 	return followers, stream
@@ -74,6 +87,42 @@ func TestElecting_CutOffNodeSendsClientsAway(t *testing.T) {
 		assert.Equal(t, "NO_LEADER", grpcerr.Reason(err))
 		setSyncTime(0, followers...)
 	})
+}
+
+// An overloaded node cannot rely on votes, but still notices that the network
+// brings nothing from a quorum.
+func TestElecting_Overloaded(t *testing.T) {
+	for name, isCutOff := range map[string]bool{"cut off": true, "reaches a quorum": false} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := chattest.New(t, 3, chattest.WithOptions(func(_ int, o *chat.Options) {
+					o.Test.Queue = overload.NewTestQueue(func() {})
+				}))
+				leader := c.Leader()
+				node := c.Others(leader)[0]
+				stream := subscribeAt(t, c, node, c.Client("alice"))
+				hasEnded := make(chan struct{})
+				go func() {
+					defer close(hasEnded)
+					for err := error(nil); err == nil; {
+						_, err = stream.Recv()
+					}
+				}()
+
+				c.Cut(node.Name, leader.Name)
+				if isCutOff {
+					c.Isolate(node)
+				}
+				select {
+				case <-hasEnded:
+					assert.True(t, isCutOff, "the node has sent its client away")
+				case <-time.After(6 * time.Second):
+					assert.False(t, isCutOff, "the node has kept its client")
+				}
+				<-hasEnded
+			})
+		})
+	}
 }
 
 // The application's subscriptions outlive a drain. Its calls must still fail

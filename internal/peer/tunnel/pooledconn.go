@@ -113,11 +113,17 @@ func (e *Endpoint) newPooledConn(addr string) (pooled *pooledConn, err error) {
 func (e *Endpoint) dialNetwork(ctx context.Context, addr string) (net.Conn, error) {
 	withName, ip := nodeinfo.SplitVia(addr)
 	hostPort := nodeinfo.HostPort(withName)
+	target := hostPort
 	if ip.IsValid() {
 		_, port, _ := net.SplitHostPort(hostPort) // without a port, the dial fails
-		hostPort = net.JoinHostPort(ip.String(), port)
+		target = net.JoinHostPort(ip.String(), port)
 	}
-	return e.options.Dial(ctx, hostPort)
+
+	conn, err := e.options.Dial(ctx, target)
+	if err != nil {
+		return nil, err
+	}
+	return e.contacts.watch(hostPort, conn), nil
 }
 
 // explain returns the cause of an error with which no tunnel to addr has

@@ -137,6 +137,7 @@ type Endpoint struct {
 	keyLog       io.Writer // receives the keys of TLS sessions; set only by tests
 	pending      pendingHandshakes
 	memberHellos memberHellos
+	contacts     contacts
 	shutdowns    *httpshutdown.Watcher
 	rejectionLog rate.Sometimes
 

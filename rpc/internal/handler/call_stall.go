@@ -54,7 +54,7 @@ func (s *Service) updateStall() {
 
 // isElecting reports whether the clients should wait for a leader. On an
 // overloaded node, the votes that would show an election time out until the
-// clients wait. If that node is cut off, its stall ends the wait.
+// clients wait.
 func (s *Service) isElecting() bool {
 	replica := s.options.Replica
 	switch {
@@ -65,7 +65,7 @@ func (s *Service) isElecting() bool {
 	case replica.Leader() != "": // LeaderlessFor also counts the time in which the disk hangs
 		return false
 	default:
-		return replica.LeaderlessFor() >= overloadedElectionTime && s.options.Queue.IsOverloaded()
+		return replica.LeaderlessFor() >= overloadedElectionTime && s.lacksOnlyCPU()
 	}
 }
 
@@ -86,7 +86,12 @@ func (s *Service) isStalled() bool {
 
 	start := s.stallStart.Load()
 	hasLasted := start != nil && time.Since(*start) >= overloadedStallTime
-	return hasLasted || !s.options.Queue.IsOverloaded()
+	return hasLasted || !s.lacksOnlyCPU()
+}
+
+// lacksOnlyCPU reports whether the node is overloaded, but not cut off.
+func (s *Service) lacksOnlyCPU() bool {
+	return s.options.Queue.IsOverloaded() && (s.options.ReachesQuorum == nil || s.options.ReachesQuorum())
 }
 
 // closeConnIfStalled closes the HTTP connection of a call after the response,

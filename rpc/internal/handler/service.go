@@ -127,6 +127,10 @@ type Options struct {
 	// then tell their clients to wait. It must not block, and may be nil.
 	IsElecting func() bool
 
+	// ReachesQuorum reports whether the network connects the node with a quorum. It
+	// must not block, and may be nil.
+	ReachesQuorum func() bool
+
 	// Freshness returns how old the state may be after the start of the node. It
 	// must not block. If it is nil, the node counts as CaughtUp.
 	Freshness func() Freshness

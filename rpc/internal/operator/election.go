@@ -82,3 +82,23 @@ func (r *Reporter) IsElecting() bool {
 	defer r.election.mu.Unlock()
 	return r.election.isElecting
 }
+
+// ReachesQuorum reports whether the network still connects this node with a
+// quorum. It does not need the other nodes to respond in time, so it tells a node
+// that is cut off from a cluster without CPU time.
+func (r *Reporter) ReachesQuorum() bool {
+	o := r.options
+	servers, _, _ := o.Machine.Replica.Servers() // there are none after an error
+
+	voters, reached := 0, 0
+	for _, s := range servers {
+		if !s.Voter {
+			continue
+		}
+		voters++
+		if s.ID == o.NodeID || time.Since(o.Peers.Tunnels.LastContact(s.Address)) < o.StallTimeout {
+			reached++
+		}
+	}
+	return reached > voters/2
+}
