@@ -48,6 +48,8 @@ func (w *crowdWorker) Connect(_ struct{}, pages *int) (err error) {
 }
 
 // SetRate waits for the sends of the current load, and starts another.
+//
+//nolint:unparam // net/rpc demands the result.
 func (w *crowdWorker) SetRate(rate float64, _ *struct{}) error {
 	w.stopLoad()
 	if rate > 0 {
