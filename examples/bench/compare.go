@@ -168,7 +168,8 @@ func (c *comparison) buildEarlierDriver(ctx context.Context, root string) (strin
 		// Glob fails only for a bad pattern.
 		driver, _ := fs.Glob(os.DirFS(checkout), sourceDir+"/chat/*.go")
 		shared, _ := fs.Glob(os.DirFS(checkout), sourceDir+"/internal/*/*.go")
-		for _, name := range append(driver, shared...) {
+		texts, _ := fs.Glob(os.DirFS(checkout), "internal/base/textinput/*.go") // the driver reads -texts with it
+		for _, name := range slices.Concat(driver, shared, texts) {
 			replacement := "" // hides the file
 			if checkout == root {
 				replacement = filepath.Join(root, name)
