@@ -1,25 +1,23 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
+import { fromBinary } from "@bufbuild/protobuf";
 import { Client } from "../client/api/client.ts";
 import { ChatError } from "../client/base/errors.ts";
 import { Mirror } from "../client/store/mirror.ts";
-import { ErrorInfoSchema } from "../gen/google/rpc/error_details_pb.ts";
 import {
   ExportAccountResponseSchema,
   GetOwnAccountResponseSchema,
   LoginResponseSchema,
 } from "../gen/raftchat/v1/account_pb.ts";
-import { SubscribeResponseSchema } from "../gen/raftchat/v1/event_pb.ts";
 import { SearchMessagesRequestSchema, SearchMessagesResponseSchema } from "../gen/raftchat/v1/message_pb.ts";
 import {
   GetRoomResponseSchema,
+  ListMembersResponseSchema,
   ListRoomsResponseSchema,
   UpdateNotificationSettingsResponseSchema,
 } from "../gen/raftchat/v1/room_pb.ts";
+import { connect, encode, reject, respond, stream, until } from "./fakenode.mjs";
 
-const encode = (schema, init) => toBinary(schema, create(schema, init));
-const respond = (body) => new Response(body, { headers: { "Content-Type": "application/proto" } });
 const lose = () => new Response("", { status: 502 });
 const loginAs = (name, token, replacedSession) =>
   respond(encode(LoginResponseSchema, { token, account: { name }, replacedSession }));
@@ -27,18 +25,6 @@ const loginAs = (name, token, replacedSession) =>
 /** inTurn returns a handler that gives one response after the other. */
 function inTurn(...responses) {
   return () => responses.shift();
-}
-
-function reject(reason, code = "permission_denied") {
-  const value = Buffer.from(encode(ErrorInfoSchema, { domain: "chat", reason })).toString("base64");
-  const rejection = { code, details: [{ type: "google.rpc.ErrorInfo", value }] };
-  return Response.json(rejection, { status: 403 });
-}
-
-function stream(init) {
-  const frame = encode(SubscribeResponseSchema, init);
-  const body = new ReadableStream({ start: (c) => c.enqueue(Uint8Array.of(0, 0, 0, 0, frame.length, ...frame)) });
-  return new Response(body, { headers: { "Content-Type": "application/connect+proto" } });
 }
 
 /** The responses of a working node, by the last part of the path. */
@@ -52,13 +38,7 @@ const working = {
   },
 };
 
-function newClient(handlers) {
-  const fetch = async (url) => {
-    const handler = { ...working, ...handlers }[new URL(url).pathname.split("/").at(-1)];
-    return handler ? handler() : respond("");
-  };
-  return new Client({ endpoints: ["https://a.example/chat"], token: "ann", fetch });
-}
+const newClient = (handlers) => connect({ ...working, ...handlers });
 
 test("an aborted subscription yields no further event", async () => {
   const closed = new AbortController();
@@ -159,6 +139,27 @@ test("a failure of GetOwnAccount does not mean that there is no storage key", as
     return [name, GetOwnAccount, keys];
   };
   assert.deepEqual(await Promise.all(cases.map(load)), cases);
+});
+
+test("events do not wait for the markers of members, and are not undone by them", { timeout: 5000 }, async (t) => {
+  const events = stream({ cursor: "c.6.0" });
+  const client = newClient({
+    ListRooms: () => respond(encode(ListRoomsResponseSchema, { rooms: [{ id: "1" }], cursor: "c.6.0" })),
+    Subscribe: () => events,
+    async ListMembers() {
+      const message = { roomId: "1", seq: 1n, sender: "ben" };
+      events.send({ events: [{ cursor: "c.7.0", kind: { case: "message", value: message } }], cursor: "c.7.0" });
+      await until(mirror, () => mirror.get("1").last);
+      return respond(encode(ListMembersResponseSchema, { members: [{ name: "ben" }, { name: "cat" }] }));
+    },
+  });
+  const mirror = new Mirror(client, { user: "ann" });
+  t.after(() => mirror.close());
+  await until(mirror, () => mirror.state === "live");
+
+  mirror.watch("1");
+  await until(mirror, () => mirror.get("1").readMarkers.size);
+  assert.deepEqual(Object.fromEntries(mirror.get("1").readMarkers), { ben: 1n, cat: 0n });
 });
 
 test("a read marker that has failed precedes a mark as unread, and never follows it", async (t) => {

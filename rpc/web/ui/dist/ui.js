@@ -14,5 +14,5 @@
   marked: MIT
   temml: MIT
 */
-import "./ui/chunk-26HPI527.js";
-export * from "./ui/index-VCLIFSOW.js";
+import "./ui/chunk-QYUNC6OC.js";
+export * from "./ui/index-OSJYTVX3.js";

@@ -1,0 +1,36 @@
+// This file has a client whose calls go to functions of a test.
+import { create, toBinary } from "@bufbuild/protobuf";
+import { Client } from "../client/api/client.ts";
+import { ErrorInfoSchema } from "../gen/google/rpc/error_details_pb.ts";
+import { SubscribeResponseSchema } from "../gen/raftchat/v1/event_pb.ts";
+
+export const encode = (schema, init) => toBinary(schema, create(schema, init));
+export const respond = (body) => new Response(body, { headers: { "Content-Type": "application/proto" } });
+
+export function reject(reason, code = "permission_denied") {
+  const value = Buffer.from(encode(ErrorInfoSchema, { domain: "chat", reason })).toString("base64");
+  const rejection = { code, details: [{ type: "google.rpc.ErrorInfo", value }] };
+  return Response.json(rejection, { status: 403 });
+}
+
+/** stream returns a response with one frame. Its method send adds another. */
+export function stream(init) {
+  let controller;
+  const body = new ReadableStream({ start: (c) => (controller = c) });
+  const send = (init) => {
+    const frame = encode(SubscribeResponseSchema, init);
+    controller.enqueue(Uint8Array.of(0, 0, 0, 0, frame.length, ...frame));
+  };
+  send(init);
+  return Object.assign(new Response(body, { headers: { "Content-Type": "application/connect+proto" } }), { send });
+}
+
+/** connect takes the handlers by the last part of the path. Other calls get an empty response. */
+export function connect(handlers) {
+  const fetch = async (url) => handlers[new URL(url).pathname.split("/").at(-1)]?.() ?? respond("");
+  return new Client({ endpoints: ["https://a.example/chat"], token: "ann", fetch });
+}
+
+/** until waits for a state of a mirror. */
+export const until = (mirror, isDone) =>
+  new Promise((resolve) => (isDone() ? resolve() : mirror.subscribe(() => isDone() && resolve())));
