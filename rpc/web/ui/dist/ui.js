@@ -14,5 +14,5 @@
   marked: MIT
   temml: MIT
 */
-import "./ui/chunk-QYUNC6OC.js";
-export * from "./ui/index-OSJYTVX3.js";
+import "./ui/chunk-RIXKO7BQ.js";
+export * from "./ui/index-7I23NBWC.js";

@@ -56,7 +56,7 @@ export class ChangeQueue {
     this.#options = o;
     const { signal, visibility } = o;
 
-    const sync = () => this.#sync();
+    const sync = () => this.sync();
     globalThis.addEventListener?.("storage", sync, { signal });
     signal.addEventListener("abort", visibility.subscribe(sync));
     signal.addEventListener("abort", () => {
@@ -71,7 +71,7 @@ export class ChangeQueue {
   enterCluster(cluster: string) {
     this.#current = { cluster };
     this.#done.clear();
-    this.#sync();
+    this.sync();
   }
 
   /** add stores a change before it returns. */
@@ -79,7 +79,7 @@ export class ChangeQueue {
     const { client, signal } = this.#options;
     if (signal.aborted) return { change, result: Promise.resolve(false) };
 
-    this.#sync();
+    this.sync();
     const { changes } = this.#journal;
     if (changes.length >= maxChanges) throw new ChatError("LIMIT", "too many changes are waiting for the connection");
 
@@ -88,7 +88,7 @@ export class ChangeQueue {
     if (marker) this.#markers.set(id, marker.sent);
     const base = this.#findBase(change);
     changes.push({ id, time: Date.now(), change, order, checkpoint, base, readSeq: marker?.seq });
-    this.#sync();
+    this.sync();
     return this.#views.get(id)!;
   }
 
@@ -124,8 +124,8 @@ export class ChangeQueue {
     return r;
   }
 
-  /** #sync merges the journal of this tab with the stored one, and acts on the result. */
-  #sync() {
+  /** sync merges the journal of this tab with the stored one, and acts on the result. */
+  sync() {
     const { storage, signal, user } = this.#options;
     if (signal.aborted) return; // A logout may have emptied the storage.
 
@@ -220,13 +220,13 @@ export class ChangeQueue {
       // After the end of a login, the change waits for the next one.
       if (retryable(err) || reason(err) === "UNAUTHENTICATED") await sleep(retryDelay, signal).catch(() => {});
       else this.#journal.changes = this.#journal.changes.map((o) => (o.id === c.id ? reject(o, err) : o));
-      this.#sync();
+      this.sync();
     }
   }
 
   #end(id: string, isDone: boolean) {
     this.#journal.ended.push([id, isDone]);
-    this.#sync();
+    this.sync();
   }
 }
 

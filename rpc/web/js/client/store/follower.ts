@@ -21,6 +21,10 @@ import type { FirstPage } from "./roomloader.ts";
  */
 const reloadSpread = 500;
 
+/** The range of the milliseconds between two requests for a missing storage key. */
+const minKeyDelay = 1000;
+const maxKeyDelay = 60_000;
+
 /** MirrorStatus has the fields of a Mirror that its follower keeps current. */
 interface MirrorStatus {
   readonly user: string;
@@ -43,6 +47,7 @@ export class ClusterFollower {
   #parts: MirrorParts;
   #status: MirrorStatus;
   #onStorageKey: MirrorOptions["onStorageKey"];
+  #keyRetries?: AbortController; // see retryStorageKey
 
   #events?: Subscription;
   #tracker?: CheckpointTracker;
@@ -220,7 +225,10 @@ export class ClusterFollower {
       this.#isRolledBack(page),
     ]);
 
+    this.#keyRetries?.abort();
     if (own) this.#onStorageKey?.(own.storageKey);
+    else if (this.#onStorageKey) this.#retryStorageKey().catch(() => {}); // aborted
+
     if (isRolledBack) {
       this.#parts.store.clear();
       this.#status.rollbacks++;
@@ -252,6 +260,29 @@ export class ClusterFollower {
       const isDeniedWithStatus = reason(err) === "PERMISSION_DENIED" && isRejectedByApplication(err);
       return reason(err) === "NOT_ALLOWED" || isDeniedWithStatus ? {} : undefined;
     }
+  }
+
+  /**
+   * A storage keeps nothing until it has its key, so #retryStorageKey asks until
+   * it gets a response. It is not a task, because events must not wait for it.
+   */
+  async #retryStorageKey() {
+    this.#keyRetries = new AbortController();
+    const signal = anySignal(this.#closed.signal, this.#keyRetries.signal);
+
+    let own: Partial<GetOwnAccountResponse> | undefined;
+    for (let delay = minKeyDelay; !own; delay = Math.min(2 * delay, maxKeyDelay)) {
+      await sleep(delay * (1 + Math.random() / 2), signal);
+      own = await this.#readOwnAccount();
+    }
+    if (signal.aborted) return;
+
+    this.#onStorageKey!(own.storageKey);
+    this.#status.account ??= own.account; // An event may have brought a newer one.
+    this.#parts.outbox.restore();
+    this.#parts.outbox.storeUnsaved();
+    this.#parts.changes.sync();
+    this.#parts.store.notify();
   }
 
   #isOtherCluster({ cursor }: FirstPage): boolean {

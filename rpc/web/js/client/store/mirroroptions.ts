@@ -32,7 +32,7 @@ export interface MirrorOptions {
    * see GetOwnAccountResponse.storageKey. It is called before the mirror sends the
    * stored items, and again after a restore. The key is undefined if the
    * application denies GetOwnAccount. If that call fails in another way, the
-   * function is not called.
+   * mirror works on, retries the call, and calls the function after a success.
    */
   onStorageKey?: (key?: Uint8Array) => void;
 

@@ -235,7 +235,11 @@ export class Outbox {
       this.#add(m);
     }
 
-    // A storage accepts nothing until it has its key.
+    this.storeUnsaved();
+  }
+
+  /** storeUnsaved is for a storage that has got its key, without which it accepts nothing. */
+  storeUnsaved() {
     if (!this.#isSaved) this.#store();
   }
 

@@ -77,11 +77,12 @@ export class Draft implements Content {
   readonly key: string;
   readonly mirror: Mirror = session.mirror;
 
-  #store: Texts = session.storage;
+  #store = session.storage;
   #files = session.files;
   #stored = notStored; // as this tab has last read or written it
   #timer?: ReturnType<typeof setTimeout>;
   #isSaved = true;
+  #wasLocked = this.#store.isLocked; // at the last load
   #isChecking = false; // see followCluster
 
   constructor(key: string) {
@@ -210,6 +211,8 @@ export class Draft implements Content {
 
   /** load takes over the fields that another tab has changed. */
   load() {
+    if (this.#wasLocked && !this.#store.isLocked) return this.#loadUnlocked();
+
     const old = this.#stored;
     const now = parse(this.#store.getItem(prefix + this.key));
     this.#stored = now;
@@ -225,6 +228,18 @@ export class Draft implements Content {
     if (differs("files")) this.uploads = now.files.map(keep);
 
     this.followCluster(); // This step needs the whole draft.
+  }
+
+  /** A locked storage has hidden its draft, and has not kept the new one. Both remain. */
+  #loadUnlocked() {
+    const { typed, replyTo, uploads, checkpoint, edit } = this;
+    this.#wasLocked = false;
+    Object.assign(this, { typed: empty, replyTo: 0, uploads: [] });
+    this.load();
+
+    if (edit) this.change({ edit });
+    if (typed.text || replyTo || uploads.length) this.putBack({ typed, replyTo, uploads, checkpoint });
+    this.notify();
   }
 
   /** flush saves the changes now. */

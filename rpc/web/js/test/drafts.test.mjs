@@ -1,0 +1,94 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { GetOwnAccountResponseSchema } from "../gen/raftchat/v1/account_pb.ts";
+import { ListRoomsResponseSchema } from "../gen/raftchat/v1/room_pb.ts";
+import { draftOf, watchSession } from "../ui/composer/drafts.ts";
+import { openMirror } from "../ui/core/openmirror.ts";
+import { session } from "../ui/core/session.ts";
+import { UserData } from "../ui/core/userdata.ts";
+import { UserStore } from "../ui/core/userstore.ts";
+import { connect, encode, reject, respond, stream, until } from "./fakenode.mjs";
+
+const storageKey = new Uint8Array(32).fill(1);
+const typed = (text) => ({ text, chosen: [] });
+const ignore = () => {};
+
+class FakeStorage {
+  getItem(name) {
+    return this[name] ?? null;
+  }
+
+  setItem(name, text) {
+    this[name] = text;
+  }
+
+  removeItem(name) {
+    delete this[name];
+  }
+}
+
+globalThis.addEventListener = ignore;
+globalThis.document = { addEventListener: ignore, removeEventListener: ignore };
+
+/** newDevice returns the texts of an empty device, as a later page would read them. */
+function newDevice() {
+  Object.defineProperty(globalThis, "localStorage", { value: new FakeStorage(), configurable: true });
+  const store = new UserStore("ann", new AbortController().signal);
+  store.unlock(storageKey);
+  return store;
+}
+
+function storeDraft(store, key, text, cluster = "c") {
+  const draft = { time: Date.now(), typed: typed(text), replyTo: 0, files: [], checkpoint: { cluster, time: 0 } };
+  store.setItem(`draft ${key}`, JSON.stringify(draft));
+}
+
+const readDraft = (store, key) => JSON.parse(store.getItem(`draft ${key}`));
+const ownAccount = () => respond(encode(GetOwnAccountResponseSchema, { account: { name: "ann" }, storageKey }));
+
+/** openPage opens the session in a cluster that has room 1. */
+async function openPage(t, handlers, cluster = "c") {
+  const cursor = `${cluster}.6.0`;
+  const client = connect({
+    GetOwnAccount: ownAccount,
+    ListRooms: () => respond(encode(ListRoomsResponseSchema, { rooms: [{ id: "1" }], cursor })),
+    Subscribe: () => stream({ cursor }),
+    ...handlers,
+  });
+  const closed = new AbortController();
+  const data = new UserData("ann", closed.signal);
+  Object.assign(session, { client, user: "ann", state: "open", storage: data.storage, files: data.files });
+
+  const mirror = openMirror(session, data, closed.signal, { onRestore: ignore, onLive: ignore, onEnd: ignore });
+  t.after(() => {
+    closed.abort();
+    mirror.close();
+  });
+  session.mirror = mirror;
+  watchSession();
+  await until(mirror, () => mirror.state === "live");
+  return mirror;
+}
+
+test("a page whose key comes late keeps the old texts, and stores the new ones", { timeout: 10_000 }, async (t) => {
+  const store = newDevice();
+  storeDraft(store, "1", "old");
+  let isFailing = true;
+  const mirror = await openPage(t, {
+    GetOwnAccount: () => (isFailing ? reject("HOST_REJECTED", "unknown") : ownAccount()),
+    Send: () => reject("LIMIT"),
+    React: () => reject("LIMIT"),
+  });
+
+  draftOf("1").change({ typed: typed("new") });
+  draftOf("1").flush();
+  mirror.send("1", { text: "unsent" });
+  await mirror.change({ kind: "react", roomId: "1", seq: 1n, key: "👍" });
+  await until(mirror, () => mirror.get("1").outgoing[0].error);
+
+  isFailing = false;
+  await until(mirror, () => mirror.account);
+  assert.deepEqual([draftOf("1").typed.text, readDraft(store, "1").typed.text], ["new\nold", "new\nold"]);
+  assert.match(store.getItem("chat outgoing ann"), /unsent/);
+  assert.match(store.getItem("chat changes ann"), /👍/);
+});
