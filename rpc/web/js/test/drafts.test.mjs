@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { fromBinary } from "@bufbuild/protobuf";
 import { GetOwnAccountResponseSchema } from "../gen/raftchat/v1/account_pb.ts";
-import { ListRoomsResponseSchema } from "../gen/raftchat/v1/room_pb.ts";
+import { GetRoomRequestSchema, GetRoomResponseSchema, ListRoomsResponseSchema } from "../gen/raftchat/v1/room_pb.ts";
 import { draftOf, watchSession } from "../ui/composer/drafts.ts";
 import { openMirror } from "../ui/core/openmirror.ts";
 import { session } from "../ui/core/session.ts";
@@ -91,4 +92,29 @@ test("a page whose key comes late keeps the old texts, and stores the new ones",
   assert.deepEqual([draftOf("1").typed.text, readDraft(store, "1").typed.text], ["new\nold", "new\nold"]);
   assert.match(store.getItem("chat outgoing ann"), /unsent/);
   assert.match(store.getItem("chat changes ann"), /👍/);
+});
+
+test("the drafts for a room that a restore has lost become rejected messages", { timeout: 5000 }, async (t) => {
+  const store = newDevice();
+  storeDraft(store, "1", "kept");
+  storeDraft(store, "2", "in the room");
+  storeDraft(store, "2/1", "in its thread");
+  const Send = t.mock.fn();
+  const GetRoom = ({ body }) =>
+    fromBinary(GetRoomRequestSchema, body).roomId === "1"
+      ? respond(encode(GetRoomResponseSchema, { room: { id: "1" } }))
+      : reject("NO_SUCH_ROOM");
+  const mirror = await openPage(t, { GetRoom, Send }, "c-restored");
+
+  await until(mirror, () => mirror.listStranded().length === 2);
+  const stranded = mirror.listStranded().map(({ request, error }) => [request.text, error.reason]);
+  assert.deepEqual(stranded.sort(), [
+    ["in its thread", "NO_SUCH_ROOM"],
+    ["in the room", "NO_SUCH_ROOM"],
+  ]);
+  assert.deepEqual([readDraft(store, "2"), readDraft(store, "2/1"), Send.mock.callCount()], [null, null, 0]);
+
+  draftOf("1").flush();
+  const { typed, checkpoint } = readDraft(store, "1");
+  assert.deepEqual([typed.text, checkpoint.cluster], ["kept", "c-restored"]);
 });

@@ -27,7 +27,7 @@ export function stream(init) {
 
 /** connect takes the handlers by the last part of the path. Other calls get an empty response. */
 export function connect(handlers) {
-  const fetch = async (url) => handlers[new URL(url).pathname.split("/").at(-1)]?.() ?? respond("");
+  const fetch = async (url, request) => handlers[new URL(url).pathname.split("/").at(-1)]?.(request) ?? respond("");
   return new Client({ endpoints: ["https://a.example/chat"], token: "ann", fetch });
 }
 

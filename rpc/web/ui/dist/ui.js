@@ -14,5 +14,5 @@
   marked: MIT
   temml: MIT
 */
-import "./ui/chunk-RIXKO7BQ.js";
-export * from "./ui/index-7I23NBWC.js";
+import "./ui/chunk-MEMBUJ72.js";
+export * from "./ui/index-UWVLRNFX.js";

@@ -3,7 +3,7 @@ import type { Account, Presence } from "../../gen/raftchat/v1/account_pb.ts";
 import type { Event } from "../../gen/raftchat/v1/event_pb.ts";
 import type { Message } from "../../gen/raftchat/v1/message_pb.ts";
 import type { NotificationSettings } from "../../gen/raftchat/v1/room_pb.ts";
-import { ChatError } from "../base/errors.ts";
+import { ChatError, reason } from "../base/errors.ts";
 import { hasMoved, type Checkpoint } from "../transport/checkpoint.ts";
 import type { Change, PendingChange } from "./changes.ts";
 import { ClusterFollower } from "./follower.ts";
@@ -192,6 +192,20 @@ export class Mirror {
    */
   hasSurvived(checkpoint: Checkpoint, key: string, seq: bigint): Promise<boolean> {
     return this.#follower.hasSurvived(checkpoint, key, seq);
+  }
+
+  /**
+   * checkRoom returns the rejection if a room does not exist for the user. It
+   * makes a call, and waits while the cluster cannot be reached.
+   *
+   * @internal
+   */
+  async checkRoom(roomId: string): Promise<unknown> {
+    try {
+      await this.#parts.tasks.retry(() => this.#client.rooms.getRoom({ roomId }));
+    } catch (err) {
+      if (["NO_SUCH_ROOM", "NOT_MEMBER"].includes(reason(err))) return err;
+    }
   }
 
   /**
@@ -472,6 +486,16 @@ export class Mirror {
     this.#parts.typing.cancelSignal();
     if (!hasMoved(checkpoint, this.checkpoint)) key = this.#parts.store.require(key).key;
     this.#parts.outbox.send(key, draft, mentions, checkpoint);
+  }
+
+  /**
+   * strand adds the draft for a missing room to {@link listStranded}, without an
+   * attempt to send it.
+   *
+   * @internal
+   */
+  strand(key: string, draft: Draft, error: unknown, checkpoint: Checkpoint) {
+    this.#parts.outbox.addRejected(key, draft, error, checkpoint);
   }
 
   /** resend sends a message with an OutgoingMessage.error again. */

@@ -135,6 +135,13 @@ export class Outbox {
     this.#add({ request, files, uploaded: [], time, checkpoint, pendingLookup });
   }
 
+  /** addRejected stores a message that must not be sent. */
+  addRejected(key: string, { files = [], ...draft }: Draft, error: unknown, checkpoint?: Checkpoint) {
+    const operationId = this.#client.newOperationId();
+    const request = create(SendRequestSchema, { ...draft, target: toTarget(key), operationId });
+    this.#add({ request, files, uploaded: [], time: new Date(), checkpoint, error });
+  }
+
   /** #complete stores the result of a lookup of mentions. */
   #complete(key: string, request: SendRequest, found: Partial<DraftMentions>) {
     const { mentions, mentionsEveryone = request.mentionsEveryone, text = request.text } = found;

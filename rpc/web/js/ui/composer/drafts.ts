@@ -176,15 +176,24 @@ export class Draft implements Content {
   #strand(old: Checkpoint, now: Checkpoint) {
     this.checkpoint = now;
     this.load(); // Another tab may have been faster.
+    const message = this.#takeAll();
+    if (message) this.mirror.send(this.key, message, undefined, old);
+  }
+
+  /** #takeAll empties the draft, and returns its texts and files, if it has any. */
+  #takeAll() {
     const { typed, uploads: files, edit } = this;
     const text = [edit?.text, typed.text].filter(Boolean).join("\n");
 
     this.change({ edit: undefined });
     this.take();
-    if (text || files.length) this.mirror.send(this.key, { text, files }, undefined, old);
+    return text || files.length ? { text, files } : undefined;
   }
 
-  /** The text of a lost edit or thread remains as that of a new message. */
+  /**
+   * The text of a lost edit or thread remains as that of a new message. If the
+   * whole room is lost, the content becomes a rejected message, as after a move.
+   */
   async #forgetLost(old: Checkpoint, now: Checkpoint) {
     const { replyTo, edit } = this;
     const root = Number(this.key.split("/")[1] ?? 0);
@@ -193,20 +202,24 @@ export class Draft implements Content {
     this.#isChecking = true;
     const checks = [isLost(this.key, replyTo), isLost(this.key, edit?.seq), isLost(this.roomId, root)];
     const [lostQuote, lostEdit, lostRoot] = await Promise.all(checks).catch(() => []); // the mirror has ended
+    const rejection = await this.mirror.checkRoom(this.roomId);
     if (!this.isActive) return;
 
     this.load(); // Another tab may have been faster.
+    const stranded = rejection && this.#takeAll();
+    if (stranded) this.mirror.strand(this.roomId, stranded, rejection, old);
+
     if (lostQuote && this.replyTo === replyTo) this.change({ replyTo: 0 });
     if (lostEdit && this.edit && this.edit.seq === edit?.seq) {
       const { text, chosen } = this.edit;
       this.change({ edit: undefined });
       this.putBack({ typed: { text, chosen }, replyTo: 0, uploads: [] });
     }
-    if (lostRoot) draftOf(this.roomId).putBack({ ...this.take(), replyTo: 0 });
+    if (lostRoot && !rejection) draftOf(this.roomId).putBack({ ...this.take(), replyTo: 0 });
 
     this.#isChecking = false;
     this.checkpoint = now;
-    if (replyTo || edit || root) this.change({});
+    this.change({}); // Otherwise each later page would repeat the calls.
   }
 
   /** load takes over the fields that another tab has changed. */

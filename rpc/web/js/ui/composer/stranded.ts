@@ -20,7 +20,7 @@ let dialog: HTMLDialogElement | undefined;
  */
 export function showStranded(element: PublicElement) {
   if (!element.hasUser || dialog?.isConnected) return;
-  watchSession(); // After a move, the drafts become such messages.
+  watchSession(); // After a move or a restore, drafts can become such messages.
 
   const { mirror } = session;
   const messages = mirror.listStranded().filter((m) => !seen.has(m));
