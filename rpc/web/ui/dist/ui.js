@@ -14,5 +14,5 @@
   marked: MIT
   temml: MIT
 */
-import "./ui/chunk-MEMBUJ72.js";
-export * from "./ui/index-UWVLRNFX.js";
+import "./ui/chunk-VUPONCKZ.js";
+export * from "./ui/index-YEIGKD5N.js";

@@ -2,12 +2,6 @@ import { reason, type Client } from "chat-client";
 import type { Configuration } from "./configuration.ts";
 import { retryDelay, sleep } from "./delays.ts";
 
-/**
- * The number of times that a page tries a rejected cookie again, which takes
- * about ten minutes.
- */
-const maxCookieRetries = 20;
-
 /** Session is the part of the class with this name that Recovery needs. */
 interface Session {
   readonly client: Client;
@@ -64,6 +58,6 @@ export class Recovery {
     if (hasFailed) return true;
 
     const usesCookie = !hasOwnLogin && !configuration.token && !needsLogin;
-    return usesCookie && !!user && !!error && this.#failures < maxCookieRetries;
+    return usesCookie && !!user && !!error;
   }
 }
