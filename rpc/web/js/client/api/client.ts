@@ -98,6 +98,10 @@ export interface EventOptions {
    * with false when the connection is lost. No events arrive while the
    * connection is lost. They follow after the next call with true. With a
    * cursor, a first attempt that fails also counts as a lost connection.
+   *
+   * A node that is cut off from its cluster still serves reads, so it does not
+   * count as lost. The subscription keeps trying all nodes, and delivers the
+   * new events as soon as one of them has a leader.
    */
   onLive?: (live: boolean) => void;
 
