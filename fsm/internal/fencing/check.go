@@ -310,6 +310,13 @@ func (b *Bucket) Replaced() error {
 	return nil
 }
 
+// hasOwnedBucket tells a former owner from a drill, which has the same origin but
+// may serve its clients.
+func (b *Bucket) hasOwnedBucket() bool {
+	o, err := b.readState()
+	return err == nil && !o.isNew()
+}
+
 // updateReplacement decides by a lease whether the node must reject clients. The
 // caller holds b.busy.
 func (b *Bucket) updateReplacement(ctx context.Context, clusterID string, l Lease) {
@@ -321,7 +328,7 @@ func (b *Bucket) updateReplacement(ctx context.Context, clusterID string, l Leas
 	id := b.options.NodeID
 	var found *cluster.Finding
 	switch {
-	case l.replaces(clusterID):
+	case l.replaces(clusterID), l.mayHaveForgotten(clusterID) && b.hasOwnedBucket():
 		found = new(finding.Critical(cluster.ClusterReplaced, id,
 			fmt.Sprintf("cluster %q has replaced this cluster and taken its bucket, so %s rejects clients", l.Cluster, id),
 			"stop the nodes of this cluster, and keep their data directories, which may contain newer messages; "+

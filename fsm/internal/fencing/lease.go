@@ -53,8 +53,8 @@ type Lease struct {
 	Version string `json:"version"`
 	// Cluster is the ID of the owner.
 	Cluster string `json:"cluster"`
-	// Replaced has the earlier owners that have the same origin as Cluster.
-	// They must not serve clients any more.
+	// Replaced has the last of the earlier owners that have the same origin as
+	// Cluster. They must not serve clients any more.
 	Replaced []string `json:"replaced,omitempty"`
 
 	// Application is that of the last writer; see [Lease.Admits]. It is nil after
@@ -138,12 +138,25 @@ func descends(id, oldID string) bool {
 	return nodeinfo.IsRestoredFrom(id, oldID) || nodeinfo.IsRecoveredFrom(id, oldID)
 }
 
+// owners returns the owner and those that it has replaced, oldest first.
+func (l Lease) owners() []string { return append(slices.Clone(l.Replaced), l.Cluster) }
+
+// knows reports whether a cluster is among the owners, or descends from one.
+func (l Lease) knows(clusterID string) bool {
+	return slices.ContainsFunc(l.owners(), func(id string) bool { return id == clusterID || descends(clusterID, id) })
+}
+
+// mayHaveForgotten reports whether a cluster may be, or descend from, an owner
+// for which Replaced has no room any more.
+func (l Lease) mayHaveForgotten(clusterID string) bool {
+	return len(l.Replaced) == maxReplaced && nodeinfo.HaveSameOrigin(l.Cluster, clusterID) && !l.knows(clusterID)
+}
+
 // successor returns the lease with which a cluster takes over from l.
 func (l Lease) successor(clusterID string) Lease {
 	next := Lease{Cluster: clusterID, Application: l.Application, Generation: rand.Text(), TakenFrom: l.Generation}
-	owners := append(slices.Clone(l.Replaced), l.Cluster)
-	if slices.ContainsFunc(owners, func(id string) bool { return id == clusterID || descends(clusterID, id) }) {
-		owners = slices.DeleteFunc(owners, func(id string) bool { return id == clusterID })
+	if l.knows(clusterID) || l.mayHaveForgotten(clusterID) {
+		owners := slices.DeleteFunc(l.owners(), func(id string) bool { return id == clusterID })
 		next.Replaced = owners[max(len(owners)-maxReplaced, 0):]
 	}
 

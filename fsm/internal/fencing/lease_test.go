@@ -663,6 +663,39 @@ func TestLease_Forged(t *testing.T) {
 	}
 }
 
+// TestLease_ReplacedLongAgo: a former owner rejects clients although the lease has
+// no room for it any more. Drills and unrelated clusters still serve theirs.
+func TestLease_ReplacedLongAgo(t *testing.T) {
+	withOwner(t, func(t *testing.T, host *buckettest.Memory, a *fakeCluster) {
+		ctx := t.Context()
+		a.kill()
+		restoreOften := func(id string) (last string) {
+			for range maxReplaced + 2 {
+				id = nodeinfo.NewRestoredID(id)
+				want(t, Seize(ctx, host, id), nil)
+			}
+			return id
+		}
+
+		last := restoreOften("a")
+		drill := a.copyAs(nodeinfo.NewRestoredID("a"), host).start()
+		wantReader(t, drill, cluster.BucketOfOtherCluster)
+		want(t, drill.node(0).Replaced(), nil)
+		wantReader(t, a.start(), cluster.ClusterReplaced)
+		want(t, a.node(0).Replaced(), chaterr.ErrOtherCluster)
+
+		// The last cluster must stop in turn, but not for a late write of its
+		// predecessor.
+		l := must.Get(ReadLease(ctx, host))
+		assert.True(t, l.successor("a").replaces(last))
+		assert.False(t, l.mayHaveForgotten(nodeinfo.NewRestoredID(last)))
+
+		restoreOften("unrelated")
+		time.Sleep(checkTime)
+		wantReader(t, a, cluster.BucketOfOtherCluster)
+	})
+}
+
 // TestVisit_EmptyState: a crash can lose the whole state, which has no WAL.
 func TestVisit_EmptyState(t *testing.T) {
 	withOwner(t, func(t *testing.T, host *buckettest.Memory, a *fakeCluster) {

@@ -27,6 +27,10 @@ func lineage(id string) string {
 	return first[:min(len(first), maxLineage)]
 }
 
+// HaveSameOrigin reports whether two clusters go back to the same first cluster,
+// through any number of restores and recoveries.
+func HaveSameOrigin(id, other string) bool { return lineage(id) == lineage(other) }
+
 // NewRestoredID returns a random ID for a cluster that is created from a backup
 // of the cluster oldID.
 func NewRestoredID(oldID string) string { return RestoredIDPrefix(oldID) + rand.Text() }
