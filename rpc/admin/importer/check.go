@@ -37,12 +37,14 @@ func newChecker() *checker {
 	}
 }
 
+// messageID identifies a message in a file.
+type messageID struct {
+	room room
+	id   string
+}
+
 func (c *checker) key(in room, id string) uint64 {
-	type message struct {
-		room
-		id string
-	}
-	return maphash.Comparable(c.seed, message{in, id})
+	return maphash.Comparable(c.seed, messageID{in, id})
 }
 
 func (c *checker) has(in room, id string) bool {

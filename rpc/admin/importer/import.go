@@ -10,10 +10,8 @@ import (
 	"os"
 	"slices"
 	"sync"
-	"time"
 
 	"google.golang.org/protobuf/proto"
-	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"example.com/chat/rpc/admin"
 	"example.com/chat/rpc/admin/internal/migration"
@@ -52,7 +50,8 @@ type Options struct {
 	// with the rooms and messages in the cluster.
 	DryRun bool
 	// SkipErrors imports a file without the lines in which the check finds
-	// errors. Their messages cannot be added later.
+	// errors. Their messages cannot be added later. The replies to such a message
+	// keep their thread, whose first message appears as deleted.
 	SkipErrors bool
 	// Public makes the rooms with names public, which includes the public
 	// channels of Slack. Otherwise only their members can read them. It does not
@@ -93,9 +92,11 @@ type importer struct {
 	compared     map[room]*comparedRoom             // see listReaders
 	unusedKeys   map[string]bool                    // of Users
 	public       map[room]bool                      // as the file says
-	skipped      map[uint64]int64                   // times of the messages with bad files, by checker.key
+	skipped      map[messageID]int64                // times of the skipped messages; see replaceSkippedRoot
 	accounts     *batch                             // the users who are not sent yet, or nil
 	pendingBytes int
+	// hasUnreadableLine is true after a bad line that may have been any message.
+	hasUnreadableLine bool
 	// queues has a queue for each worker. A room always has the same worker, so
 	// that its batches stay in order.
 	queues [workerCount]chan *batch
@@ -119,6 +120,8 @@ type batch struct {
 	bytes   int
 	err     error // why the batch must not be sent, or nil
 
+	placeholders []int // indexes of places; see replaceSkippedRoot
+
 	// These users may read the room; see listReaders.
 	listed, joining []string
 	compared        *comparedRoom // nil if the request lists them all
@@ -132,6 +135,9 @@ func (b *batch) add(r record) {
 	for _, f := range r.files {
 		f.index = len(b.places)
 		b.files = append(b.files, f)
+	}
+	if r.isPlaceholder {
+		b.placeholders = append(b.placeholders, len(b.places))
 	}
 	b.places = append(b.places, r.place)
 }
@@ -161,7 +167,7 @@ func Import(ctx context.Context, cluster *admin.Client, name string, o Options) 
 		return Summary{DryRun: true}, err
 	}
 
-	checked, err := runPass(ctx, cluster, name, check)
+	checked, err := runPass(ctx, cluster, name, check, nil)
 	checked.DryRun = true
 	switch err = cmp.Or(err, checkUnchanged(name, original)); {
 	case err != nil:
@@ -176,7 +182,7 @@ func Import(ctx context.Context, cluster *admin.Client, name string, o Options) 
 		return checked, nil
 	}
 
-	summary, err := runPass(ctx, cluster, name, o)
+	summary, err := runPass(ctx, cluster, name, o, checked.rejected)
 	if err := cmp.Or(err, checkUnchanged(name, original)); err != nil {
 		return summary, err
 	}
@@ -204,8 +210,11 @@ func halveProgress(report func(part float64), start float64) func(part float64) 
 	return func(part float64) { report(start + part/2) }
 }
 
-// runPass reads a file once, and checks or imports it.
-func runPass(ctx context.Context, cluster *admin.Client, name string, o Options) (Summary, error) {
+// runPass reads a file once, and checks or imports it. refused has the messages
+// that the cluster has rejected in the check.
+func runPass(
+	ctx context.Context, cluster *admin.Client, name string, o Options, refused map[messageID]int64,
+) (Summary, error) {
 	f, err := os.Open(name)
 	if err != nil {
 		return Summary{}, err
@@ -236,9 +245,10 @@ func runPass(ctx context.Context, cluster *admin.Client, name string, o Options)
 		namesakes:    map[string][]*adminpb.ImportedUser{},
 		uniqueNames:  map[string]room{},
 		public:       map[room]bool{},
-		skipped:      map[uint64]int64{},
+		skipped:      map[messageID]int64{},
 		dirName:      migration.FileDir(name),
 	}
+	maps.Copy(im.skipped, refused)
 	for key, user := range o.Users {
 		if key == "" || user == "" {
 			return Summary{}, fmt.Errorf("the map of users has an empty name in %q: %q; correct or remove it", key, user)
@@ -329,6 +339,8 @@ func (im *importer) add(r record) {
 		im.addAccount(r)
 	case r.user == "" && !isSkipped:
 		im.describeRoom(r)
+	case r.kind == rejected:
+		im.hasUnreadableLine = true
 	}
 
 	if im.pendingBytes > maxPendingBytes {
@@ -438,16 +450,13 @@ func (im *importer) isPublic(r room) bool {
 
 func (im *importer) addMessage(r record) {
 	if note := im.checkFiles(r.files); note != "" {
-		im.addNote(r.place, rejected, note)
-		if r.message.ThreadRoot == "" {
-			im.skipped[im.checker.key(r.room, r.message.Id)] = r.message.CreateTime.AsTime().UnixMilli()
-		}
+		im.skipMessage(r, rejected, note)
 		return
 	}
 
 	im.replaceSkippedRoot(r)
 	if kind, note := im.checker.check(r.room, r.message); note != "" {
-		im.addNote(r.place, kind, note)
+		im.skipMessage(r, kind, note)
 		return
 	}
 
@@ -470,7 +479,11 @@ func (im *importer) addMessage(r record) {
 				"and is omitted unless the room contains that message; add it to the file, or correct the ID")
 		}
 	}
+	im.appendMessage(r)
+}
 
+// appendMessage adds a message that has passed the check to the batch of its room.
+func (im *importer) appendMessage(r record) {
 	rest := splitText(r.message)
 	if len(rest) > 0 {
 		im.addNote(r.place, cleaned, "a text of more than 16 KiB is split into several messages")
@@ -505,21 +518,6 @@ func (im *importer) sizeOf(m *adminpb.ImportedMessage) int {
 		}
 	}
 	return size
-}
-
-// replaceSkippedRoot adds a root without content for a reply whose root was
-// skipped. An export has the replies right after their root. In the room itself,
-// they would put the older messages that follow them out of order.
-func (im *importer) replaceSkippedRoot(reply record) {
-	id := reply.message.ThreadRoot
-	timeMS, isSkipped := im.skipped[im.checker.key(reply.room, id)]
-	if id == "" || !isSkipped || im.checker.has(reply.room, id) {
-		return
-	}
-
-	timeMS = max(timeMS, im.checker.lastMS[im.checker.key(reply.room, "")])
-	root := &adminpb.ImportedMessage{Id: id, Deleted: true, CreateTime: timestamppb.New(time.UnixMilli(timeMS))}
-	im.addMessage(record{place: reply.place, room: reply.room, direct: reply.direct, message: root})
 }
 
 // batchOf returns the pending batch for the room of a record.
@@ -653,7 +651,13 @@ func (im *importer) sendBatch(ctx context.Context, b *batch) error {
 		im.countMessages(b, resp)
 	}
 	for _, n := range resp.Notes {
+		if slices.Contains(b.placeholders, int(n.Index)) { // not a line of the file
+			continue
+		}
 		im.summary.addNote(b.places[n.Index], n.Kind, n.Text)
+		if n.Kind == rejected && int(n.Index) < len(b.request.Messages) {
+			im.summary.addRejected(b.room, b.request.Messages[n.Index])
+		}
 	}
 	return nil
 }

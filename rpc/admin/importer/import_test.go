@@ -292,3 +292,47 @@ func FuzzRecord(f *testing.F) {
 		}
 	})
 }
+
+// TestImport_SkippedRoot: the replies to a message that is skipped keep their
+// thread, whatever is wrong with it, and do not put later messages out of order.
+func TestImport_SkippedRoot(t *testing.T) {
+	message := func(second int, fields string) string {
+		return fmt.Sprintf(`{"room_key":"k","sender":"ada","time":"1996-03-01T10:00:%02dZ",%s}`+"\n", second, fields)
+	}
+
+	for name, tt := range map[string]struct{ root, note string }{
+		"not JSON":       {`{"room_key":"k","id":"ro` + "\n", "error the"},
+		"unknown field":  {message(2, `"id":"root","txet":"x"`), "error unknown"},
+		"too early":      {message(0, `"id":"root","text":"x"`), "error time"},
+		"in the future":  {message(2, `"id":"root","text":"x","time":"2999-01-01T00:00:00Z"`), "error time"},
+		"no content":     {message(2, `"id":"root"`), "empty the"},
+		"invalid sender": {message(2, `"id":"root","text":"x","sender":"a b"`), "error sender"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				cluster := chattest.Start(t, 1).Leader().Admin()
+				file := message(1, `"text":"first"`) + tt.root +
+					message(8, `"text":"reply","thread":"root"`) + message(9, `"text":"again","thread":"root"`) +
+					message(3, `"text":"last"`)
+
+				expectImport(t, cluster, file, Options{}, "5 0; "+tt.note+" line 2")
+				expectImport(t, cluster, file, Options{}, "0 5; "+tt.note+" line 2")
+				room := expectHistory(t, cluster, client.ToKey("k"), "ada: first|: |ada: last")
+				expectHistory(t, cluster, client.ToThread(room, 2), "ada: reply|ada: again")
+			})
+		})
+	}
+}
+
+// TestImport_SkippedRootInEarlierRun: an earlier run has put a reply into the room.
+// That its root no longer fits there is not an error of the file.
+func TestImport_SkippedRootInEarlierRun(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cluster := chattest.Start(t, 1).Leader().Admin()
+		const root = `{"room_key":"k","sender":"ada","time":"1996-03-01T10:00:00Z","id":"root"}` + "\n"
+		const reply = `{"room_key":"k","sender":"ada","time":"1996-03-02T10:00:00Z","text":"a","thread":"root"}`
+
+		expectImport(t, cluster, reply, Options{}, "1 0; cleaned the line 1")
+		expectImport(t, cluster, root+reply, Options{}, "0 1; empty the line 1")
+	})
+}

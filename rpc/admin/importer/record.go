@@ -77,6 +77,8 @@ type record struct {
 	membership *adminpb.ImportedMembership
 	files      []localFile // of the message, or an avatar
 
+	isPlaceholder bool // the message stands for a skipped one; see replaceSkippedRoot
+
 	// The fields below describe a room.
 	members []string
 	topic   string

@@ -30,8 +30,9 @@ type Summary struct {
 	// imported: with [Options.DryRun], or because the check has failed.
 	DryRun bool `json:"dry_run"`
 
-	reasons    map[place][]string // of the errors
-	unusedKeys []string           // of Options.Users
+	reasons    map[place][]string  // of the errors
+	rejected   map[messageID]int64 // times of the messages that the cluster has rejected
+	unusedKeys []string            // of Options.Users
 }
 
 // Note lists the lines that were changed or skipped for the same reason.
@@ -85,6 +86,14 @@ func (s *Summary) addNote(at place, kind adminpb.ImportNoteKind, text string) {
 	if len(n.places) < maxNoteLines {
 		n.places = append(n.places, at)
 	}
+}
+
+// addRejected remembers a message that the cluster has rejected.
+func (s *Summary) addRejected(in room, m *adminpb.ImportedMessage) {
+	if s.rejected == nil {
+		s.rejected = map[messageID]int64{}
+	}
+	s.rejected[messageID{in, m.Id}] = m.CreateTime.AsTime().UnixMilli()
 }
 
 // finish sorts the notes and their lines, which several workers have added.
