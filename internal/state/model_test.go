@@ -288,6 +288,7 @@ func (m *model) applyPayload(actor Actor, payload proto.Message, r *Result) fsmp
 		room := m.rooms[r.Room]
 		room.name = p.Name
 		room.topic = p.Topic
+		room.creator = actor.Account
 		if kind == PublicRoom {
 			m.publicRooms[p.Skeleton] = r.Room
 			room.skeleton = p.Skeleton

@@ -23,6 +23,7 @@ type modelRoom struct {
 	parent      *modelRoom // of a thread, whose followers are members with RoleMember
 	rootSeq     uint64
 	joins       int
+	creator     uint64
 	accounts    map[uint64]*modelAccount // of the model
 
 	editors []uint64 // who have deleted a message while the room kept versions
@@ -269,7 +270,8 @@ func (m *model) changeRoom(account uint64, payload proto.Message, r *Result) fsm
 			return fsmpb.Reason_REASON_NOT_ALLOWED
 		case role <= RoleInvited:
 			role = RoleMember
-			if room.becomesOwner(account) {
+			isUnused := room.memberCount() == 0 && len(room.messages) == 0
+			if room.becomesOwner(account) && (isUnused || account == room.creator) {
 				role = RoleOwner
 			} else if member := room.members[account]; member != nil && member.silenced {
 				role = RoleReader

@@ -279,8 +279,16 @@ func (t *tx) joinRoom(c *JoinRoom) *Result {
 			MaxActiveRooms, MaxArchiveMembers)
 	}
 
-	t.addMember(c.Room, rec, t.account, m)
+	t.addMemberAt(c.Room, rec, t.account, m, rec.LastSeq, t.mayClaim(rec))
 	return &Result{Room: c.Room}
+}
+
+// mayClaim reports whether the actor may become the owner of a room without one
+// by joining it. An owner can delete all messages and sees all members, so a
+// stranger gets only a room that has neither.
+func (t *tx) mayClaim(rec *fsmpb.Room) bool {
+	isUnused := rec.Members == 0 && rec.LastSeq == 0
+	return isUnused || t.account == rec.Creator || t.batch.meta.Level < 3
 }
 
 // needsInvitation reports whether the actor can join a room only with an

@@ -95,3 +95,40 @@ func TestOwner_NotReaderOrDisabled(t *testing.T) {
 		})
 	}
 }
+
+// TestJoinRoom_WithoutOwner: a user who joins a room without an owner gets no
+// power over the messages and the members of others.
+func TestJoinRoom_WithoutOwner(t *testing.T) {
+	eveSends := func(r *team) { r.mustApply(r.eve, &SendMessage{Target: ToRoom(r.room), Text: "x"}) }
+	eveLeaves := func(r *team) { r.mustApply(r.eve, &LeaveRoom{Room: r.room}) }
+	mute := func(r *team) { r.setRole(r.alice, "eve", RoleReader) }
+
+	for name, tt := range map[string]struct {
+		steps     []func(*team)
+		isCreator bool
+		owns      bool
+	}{
+		"messages":    {steps: []func(*team){eveSends, eveLeaves}},
+		"members":     {steps: []func(*team){mute}},
+		"unused room": {steps: []func(*team){eveLeaves}, owns: true},
+		"creator":     {steps: []func(*team){eveSends, eveLeaves}, isCreator: true, owns: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			atLevels(t, 3, func(h *harness, hasLevel bool) {
+				r := newTeamOf(h, PublicRoom)
+				for _, step := range tt.steps {
+					step(r)
+				}
+				r.mustApply(r.alice, &LeaveRoom{Room: r.room})
+				wasInherited := r.owner() != 0 // by a reader, below level 3
+
+				user := r.alice
+				if !tt.isCreator {
+					user = r.addUser("stranger")
+				}
+				r.mustApply(user, &JoinRoom{Room: r.room})
+				assert.Equal(h.t, tt.owns || (!hasLevel && !wasInherited), r.owner() == user.Account)
+			})
+		})
+	}
+}
