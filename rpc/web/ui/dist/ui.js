@@ -14,5 +14,5 @@
   marked: MIT
   temml: MIT
 */
-import "./ui/chunk-VUPONCKZ.js";
-export * from "./ui/index-YEIGKD5N.js";
+import "./ui/chunk-I5KWAHAN.js";
+export * from "./ui/index-SSOJ7EQD.js";

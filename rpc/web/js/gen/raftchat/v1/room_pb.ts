@@ -1636,11 +1636,12 @@ export const RoomService: GenService<{
    * invitation to a room. If the caller is already a member, it only makes an
    * archived room active.
    *
-   * If the room has no owner, the caller becomes the owner, with two
-   * exceptions. A guest never becomes the owner, nor does a READER who returns.
-   * And nobody does if the room has messages and Rules.hide_history, because the
-   * owner could reveal these messages. Only an operator can give such a room an
-   * owner.
+   * If the room has no owner, the caller becomes the owner if the caller has
+   * created the room, or if it has no members and has never had a message. Below
+   * feature level 3, any caller does. A guest never becomes the owner, nor does
+   * a READER who returns. And nobody does if the room has messages and
+   * Rules.hide_history, because the owner could reveal these messages. An
+   * operator can give any such room an owner.
    *
    * Room IDs are easy to guess. So without a public directory (see
    * AccountService.ListAccounts), the call accepts a room ID only if the caller

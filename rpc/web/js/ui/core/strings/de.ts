@@ -363,7 +363,7 @@ export default {
   leaveTitle: "{name} verlassen?",
   leaveAsOwner: "Ein Moderator oder das am längsten anwesende Mitglied wird Eigentümer.",
   leaveAsLast: "Es gibt keine weiteren Mitglieder, daher wird der Raum gelöscht.",
-  leaveNoOwner: "Der Raum hat dann keinen Eigentümer. Wer als Nächstes beitritt, kann Eigentümer werden.",
+  leaveNoOwner: "Der Raum hat dann keinen Eigentümer.",
   leaveOnlyReaders:
     "Alle anderen Mitglieder können nur lesen. Wer den Raum verwalten soll, muss zuerst die Eigentümerschaft erhalten.",
   leaveHistory: "Nach einem erneuten Beitritt sind die früheren Nachrichten nicht mehr sichtbar.",

@@ -359,7 +359,7 @@ export const en = {
   leaveTitle: "Leave {name}?",
   leaveAsOwner: "A moderator or the longest-standing member will become the owner.",
   leaveAsLast: "You are the last member, so the room will be deleted.",
-  leaveNoOwner: "The room will have no owner. The next person who joins can become its owner.",
+  leaveNoOwner: "The room will have no owner.",
   leaveOnlyReaders: "All other members are read-only. To decide who manages the room, transfer the ownership first.",
   leaveHistory: "If you rejoin, you will not see the earlier messages.",
   leavePrivate: "To rejoin, you will need a new invitation.",

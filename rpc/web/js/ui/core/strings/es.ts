@@ -374,7 +374,7 @@ export default {
   leaveTitle: "¿Salir de {name}?",
   leaveAsOwner: "Un moderador o el miembro más antiguo pasará a ser el propietario.",
   leaveAsLast: "Eres el último miembro, así que la sala se eliminará.",
-  leaveNoOwner: "La sala se quedará sin propietario. La próxima persona que se una puede pasar a serlo.",
+  leaveNoOwner: "La sala se quedará sin propietario.",
   leaveOnlyReaders:
     "Los demás miembros son de solo lectura. Para decidir quién gestiona la sala, transfiere antes la propiedad.",
   leaveHistory: "Si vuelves a unirte, no verás los mensajes anteriores.",

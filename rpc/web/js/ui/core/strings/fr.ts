@@ -378,7 +378,7 @@ export default {
   leaveTitle: "Quitter {name} ?",
   leaveAsOwner: "Un modérateur ou le membre le plus ancien deviendra propriétaire.",
   leaveAsLast: "Vous êtes le dernier membre, le salon sera donc supprimé.",
-  leaveNoOwner: "Le salon n’aura plus de propriétaire. La prochaine personne à le rejoindre peut le devenir.",
+  leaveNoOwner: "Le salon n’aura plus de propriétaire.",
   leaveOnlyReaders:
     "Tous les autres membres sont en lecture seule. Pour choisir qui gère le salon, transférez d’abord la propriété.",
   leaveHistory: "Si vous revenez, vous ne verrez pas les messages précédents.",

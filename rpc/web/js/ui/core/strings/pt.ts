@@ -374,7 +374,7 @@ export default {
   leaveTitle: "Sair de {name}?",
   leaveAsOwner: "Um moderador ou o membro mais antigo passará a ser o proprietário.",
   leaveAsLast: "Você é o último membro, por isso a sala será excluída.",
-  leaveNoOwner: "A sala ficará sem proprietário. A próxima pessoa que entrar pode se tornar proprietária.",
+  leaveNoOwner: "A sala ficará sem proprietário.",
   leaveOnlyReaders:
     "Todos os outros membros são somente leitura. Para decidir quem gerencia a sala, transfira a propriedade antes.",
   leaveHistory: "Se você entrar novamente, não verá as mensagens anteriores.",

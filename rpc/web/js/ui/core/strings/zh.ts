@@ -354,7 +354,7 @@ export default {
   leaveTitle: "要退出{name}吗？",
   leaveAsOwner: "一位协管员或最早加入的成员将成为所有者。",
   leaveAsLast: "你是最后一位成员，因此聊天室将被删除。",
-  leaveNoOwner: "聊天室将没有所有者。下一位加入的人可能成为所有者。",
+  leaveNoOwner: "聊天室将没有所有者。",
   leaveOnlyReaders: "其他成员均为只读成员。如需指定由谁管理聊天室，请先转让所有权。",
   leaveHistory: "重新加入后，你将看不到之前的消息。",
   leavePrivate: "再次加入需要重新获得邀请。",
