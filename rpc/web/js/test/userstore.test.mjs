@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { beforeEach, test } from "node:test";
 import { decryptBlob, encryptBlob } from "../ui/core/cipher.ts";
+import { FileDatabase } from "../ui/core/filedatabase.ts";
 import { removeAbandonedTexts, removeOldPlainTexts, removeTexts } from "../ui/core/texts.ts";
 import { UserData } from "../ui/core/userdata.ts";
 import { UserStore } from "../ui/core/userstore.ts";
@@ -151,4 +152,28 @@ test("a file of any size returns whole, and only with its secret", async () => {
     assert.equal(await (await decryptBlob(key, encrypted)).text(), text);
     await assert.rejects(decryptBlob(otherKey, encrypted));
   }
+});
+
+test("a tab without the key keeps the files of the texts that a newer tab has taken over", async (t) => {
+  t.mock.timers.enable({ apis: ["setTimeout"] });
+  globalThis.addEventListener = () => {};
+  t.after(() => delete globalThis.addEventListener);
+  const remove = t.mock.method(FileDatabase.prototype, "remove", async () => {});
+  const { storage, files, unlock } = new UserData("ann", new AbortController().signal);
+  const countRemovals = () => {
+    remove.mock.resetCalls();
+    files.removeUnusedSoon();
+    for (let i = 0; i < 3; i++) t.mock.timers.tick(1000);
+    return remove.mock.calls.flatMap((call) => call.arguments[0]).length;
+  };
+
+  for (const n of [1, 2]) open().setItem(`draft ${n}`, `{"files":[{"uri":"chat-local:${n}"}]}`);
+  unlock();
+  storage.removeItem("draft 1");
+  assert.notEqual(countRemovals(), 0);
+
+  // The old tab writes its journal again as soon as it misses it.
+  open(key);
+  storage.setItem("chat changes ann", `{"changes":[],"ended":[["a",true]]}`);
+  assert.equal(countRemovals(), 0);
 });

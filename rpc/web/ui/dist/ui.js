@@ -14,5 +14,5 @@
   marked: MIT
   temml: MIT
 */
-import "./ui/chunk-I5KWAHAN.js";
-export * from "./ui/index-SSOJ7EQD.js";
+import "./ui/chunk-P2LCXCZ4.js";
+export * from "./ui/index-J3HRUZBN.js";

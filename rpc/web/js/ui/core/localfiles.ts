@@ -120,12 +120,19 @@ export class LocalFiles {
       this.#known.delete(uri);
       added.delete(uri);
     }
-    void this.#plain.remove(removed);
-
-    // A tab with a newer key may have taken over all texts.
-    const haveMoved = this.#hasUnreadableTexts && !this.#texts.keys().length;
-    if (!haveMoved) void this.#encrypted.remove(removed.map(encryptedForm.idOf));
+    if (!this.#mayHaveMoved) {
+      void this.#plain.remove(removed);
+      void this.#encrypted.remove(removed.map(encryptedForm.idOf));
+    }
     if (unused.length) this.removeUnusedSoon();
+  }
+
+  /**
+   * Whether a tab with a newer key may have taken over the texts, and needs their
+   * files. A tab without a key works on beside it, and writes texts of its own.
+   */
+  get #mayHaveMoved() {
+    return this.#hasUnreadableTexts && (!this.#texts.key || !this.#texts.keys().length);
   }
 
   get #hasUnreadableTexts() {
