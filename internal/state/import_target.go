@@ -190,6 +190,9 @@ func (im *importTarget) mayHaveExpired(timeMS int64) bool {
 // command would have, if each were the only one. It does not tell what an added
 // message would lose, and returns no outcomes for memberships unless the room is
 // deleted. Its errors are [chaterr.ErrNoSuchRoom] and [chaterr.ErrNameTaken].
+//
+// Unlike the command, it does not report [ImportExists] for a message of which the
+// room has only a placeholder, because the content can never arrive.
 func (v *View) CheckImport(c *ImportMessages) ([]ImportOutcome, error) {
 	outcomes := make([]ImportOutcome, len(c.Messages))
 	room, isDeleted := v.findImportRoom(v.meta, c)
@@ -220,8 +223,24 @@ func (v *View) CheckImport(c *ImportMessages) ([]ImportOutcome, error) {
 	}
 	for i, m := range c.Messages {
 		_, outcomes[i] = target.checkMessage(m)
+		if outcomes[i] == ImportExists && target.hasOnlyPlaceholder(m) {
+			outcomes[i] = ImportOutOfOrder
+		}
 	}
 	return outcomes, v.err
+}
+
+// hasOnlyPlaceholder reports whether an earlier import has skipped a message, and
+// has stored a deleted one with its key as the root of a thread. For an export,
+// hasFormerOwner finds that.
+func (im *importTarget) hasOnlyPlaceholder(m *ImportedMessage) bool {
+	place := im.places[m.Key]
+	if place == nil || m.Deleted || im.users != nil || im.mayHaveExpired(m.TimeMs) {
+		return false
+	}
+
+	stored := im.source.message(cmp.Or(place.Thread, im.room.id), place.Seq)
+	return stored != nil && stored.Sender == 0 && stored.DeleteTimeMs == stored.TimeMs
 }
 
 // isNameTakenForImport reports whether a command cannot create its public room.

@@ -336,3 +336,18 @@ func TestImport_SkippedRootInEarlierRun(t *testing.T) {
 		expectImport(t, cluster, root+reply, Options{}, "0 1; empty the line 1")
 	})
 }
+
+// TestImport_CorrectedRoot: a placeholder does not pass for the message whose place
+// it has taken, so nobody believes that a corrected line has arrived.
+func TestImport_CorrectedRoot(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cluster := chattest.Start(t, 1).Leader().Admin()
+		const file = `{"room_key":"k","sender":"ada","time":"1996-03-01T10:00:00Z","id":"root","txet":"a"}
+			{"room_key":"k","sender":"ada","time":"1996-03-02T10:00:00Z","text":"b","thread":"root"}`
+		expectImport(t, cluster, file, Options{}, "2 0; error unknown line 1")
+
+		summary, err := importText(t, cluster, strings.Replace(file, "txet", "text", 1), Options{})
+		assert.IsError(t, err, ErrBadLines)
+		assert.Equal(t, 1, summary.Errors)
+	})
+}
