@@ -59,6 +59,7 @@ import (
 	"os/exec"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -175,6 +176,18 @@ func newProfile(t *testing.T) profile {
 		assert.NoError(t, err)
 	})
 	return profile{ctx}
+}
+
+var defaultProfileInUse sync.Mutex
+
+// defaultProfile returns the only profile that is not private. One test has it
+// at a time, because the tabs of two tests would share their storage.
+func defaultProfile(t *testing.T) profile {
+	t.Helper()
+	needBrowser(t)
+	defaultProfileInUse.Lock()
+	t.Cleanup(defaultProfileInUse.Unlock)
+	return profile{browser}
 }
 
 func needBrowser(t *testing.T) {

@@ -29,8 +29,9 @@ type lane struct {
 }
 
 var (
-	// pages is for tests that keep a processor busy.
-	pages = lane{slots: make(chan struct{}, 1)}
+	// pages is for tests that keep a processor busy. Until the other lanes have
+	// finished, they hold one of its slots together.
+	pages = lane{slots: make(chan struct{}, 2)}
 
 	// waits is for tests that wait, or have servers of their own.
 	waits = lane{slots: make(chan struct{}, 2)}
@@ -42,12 +43,19 @@ var (
 	faults = lane{slots: make(chan struct{}, 1), demo: &demo{}}
 
 	lanes sync.Map // of the running tests, by name
+
+	// besidePages counts the remaining tests of all lanes except pages.
+	besidePages atomic.Int32
 )
 
 // enter waits until the lane has room for the test. The load of a demo takes a
 // third of a processor, so the last test of the lane stops the demo.
 func (l *lane) enter(t *testing.T) {
 	l.remaining.Add(1)
+	if l != &pages {
+		holdSlotOfPages(t)
+	}
+
 	t.Parallel() // returns when all tests have entered their lanes
 	l.slots <- struct{}{}
 	lanes.Store(t.Name(), l)
@@ -58,6 +66,18 @@ func (l *lane) enter(t *testing.T) {
 		t.Logf("%.1f s in its lane", time.Since(start).Seconds()) // go test also counts the wait
 		if l.remaining.Add(-1) == 0 && l.demo != nil {
 			l.err = errors.Join(l.err, l.demo.stop())
+		}
+	})
+}
+
+// holdSlotOfPages limits the lane pages to one test until t has ended.
+func holdSlotOfPages(t *testing.T) {
+	if besidePages.Add(1) == 1 {
+		pages.slots <- struct{}{}
+	}
+	t.Cleanup(func() {
+		if besidePages.Add(-1) == 0 {
+			<-pages.slots
 		}
 	})
 }

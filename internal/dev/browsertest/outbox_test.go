@@ -264,7 +264,7 @@ func TestOutbox_DeletedFile(t *testing.T) {
 	assert.NoError(t, os.WriteFile(path, []byte("content"), 0o600))
 
 	// The other profiles are private, so their IndexedDB is not on the disk.
-	tab := ann.openRoom(room, pageOptions{profile: profile{browser}})
+	tab := ann.openRoom(room, pageOptions{profile: defaultProfile(t)})
 	field := call(tab, runtime.Evaluate, runtime.EvaluateParams{
 		Expression: `globalThis.chooser = Object.assign(document.createElement("input"), { type: "file" })`,
 	})

@@ -39,7 +39,7 @@ const isRemoval = `sessionUpdate.includes("\x1a\x00")`
 func TestPage_Push(t *testing.T) {
 	pages.enter(t)
 	ann := sharedSite(t).newUser("ann")
-	tab := ann.openPage("", pageOptions{profile: profile{browser}}) // only the default profile has notifications
+	tab := ann.openPage("", pageOptions{profile: defaultProfile(t)}) // only the default profile has notifications
 	var cancel func()
 	tab.Context, cancel = context.WithTimeout(tab.Context, 2*evalLimit)
 	defer cancel()

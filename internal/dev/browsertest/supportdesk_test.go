@@ -124,10 +124,10 @@ func TestSupportDesk(t *testing.T) {
 // TestSupportDesk_SignUp: in both ways of the guide, the user gets the visitor's
 // conversation. The page with the old cookie loses it, and the cookie is void.
 func TestSupportDesk_SignUp(t *testing.T) {
+	pages.enter(t)
 	id := visitor(visitorSecret).ID
 	for name, user := range map[string]string{"same ID": id, "other ID": "u1"} {
 		t.Run(name, func(t *testing.T) {
-			pages.enter(t)
 			ctx := t.Context()
 			desk := startSupportDesk(t)
 			desk.createsRooms.Store(true)
