@@ -103,12 +103,13 @@ func newHost(t *testing.T, otherProxy string) (dir string, env []string) {
 
 	// The go command never downloads a version twice, so our version must not
 	// reach the developer's module cache. The test has a cache of its own, with
-	// links to all other modules. Because of -trimpath, their new place does
-	// not make the go command compile them again.
+	// links to all other modules. With -trimpath and the developer's flags for
+	// the compiler, the go command does not compile them again.
 	linkExcept(t, goEnv(t, "GOMODCACHE"), cache, "", escaped+"@"+version, "cache/download/"+escaped)
+	unoptimized := "'-gcflags=" + module + "/...=-N -l -dwarf=false'" // compiles faster
 	env = []string{
 		"GOMODCACHE=" + cache, "GOWORK=off",
-		"GOFLAGS=-modcacherw -trimpath '-gcflags=" + module + "/...=-N -l -dwarf=false'", // compiles faster
+		"GOFLAGS=" + goEnv(t, "GOFLAGS") + " -modcacherw -trimpath " + unoptimized,
 		"GOPROXY=file://" + filepath.ToSlash(proxy) + "," + otherProxy, "GONOPROXY=none", "GOSUMDB=off",
 	}
 	goRun(t, dir, env, "mod", "init", "host.example")
