@@ -155,7 +155,12 @@ func (t *tx) deleteAccount(c *DeleteAccount) *Result {
 	case a.PasswordVersion != c.PasswordVersion:
 		return newRejection(fsmpb.Reason_REASON_PASSWORD_CHANGED)
 	}
-	return t.removeAccount(t.account, a, c.Erase)
+
+	r := t.removeAccount(t.account, a, c.Erase)
+	if r.Reason == fsmpb.Reason_REASON_LEGAL_HOLD { // only operators may know the room
+		return onLegalHold("messages of this account must be preserved; ask an operator")
+	}
+	return r
 }
 
 // removeAccount removes the name, ends all sessions, and ends all memberships

@@ -296,6 +296,23 @@ func TestLegalHold(t *testing.T) {
 	r.mustApply(Actor{}, &AdminDeleteAccount{Name: "carl", Erase: true})
 }
 
+// TestLegalHold_EarlierAccount: a user does not learn which room is on hold, even
+// if it preserves only an earlier account with the same name.
+func TestLegalHold_EarlierAccount(t *testing.T) {
+	r := newRecordRoom(t)
+	r.mustApply(Actor{}, &AdminUpdateSettings{Settings: &Settings{GuestsAllowed: new(true)}})
+	r.mustApply(Actor{}, &CreateGuest{Name: "eve", TokenHash: tokenHash("guest")}) // whose name is not held later
+	r.mustApply(Actor{}, &PostMessage{Sender: "eve", Message: &SendMessage{Target: ToRoom(r.room), Text: "x"}})
+	r.mustApply(Actor{}, &AdminDeleteAccount{Name: "eve"})
+	r.mustApply(Actor{}, &AdminSetRecordKeeping{Room: r.room, LegalHold: new(true)})
+
+	room := fmt.Sprint("r", r.room)
+	own := r.apply(r.addUser("eve"), nil, &DeleteAccount{PasswordVersion: 1, Erase: true})
+	assert.IsError(t, Err(own), chaterr.ErrLegalHold)
+	assert.NotContains(t, own.Detail, room)
+	assert.Contains(t, r.apply(Actor{}, nil, &AdminDeleteAccount{Name: "eve", Erase: true}).Detail, room)
+}
+
 // TestLegalHold_Editor: a moderator who has only deleted a message cannot take
 // their name out of the record, neither here nor after a move.
 func TestLegalHold_Editor(t *testing.T) {

@@ -93,16 +93,13 @@ func expiryMS(rec *fsmpb.Room, s *Settings) int64 {
 
 // checkLegalHolds returns a rejection if an account has written or deleted a
 // message in a room on hold. Even a deletion without an erasure would take its name
-// from the record.
+// from the record. The rejection names the room, so it is only for operators.
 func (t *tx) checkLegalHolds(account uint64) *Result {
-	switch room := t.findHeldRoom(account); {
-	case room == 0:
+	room := t.findHeldRoom(account)
+	if room == 0 {
 		return nil
-	case t.account == account: // only operators may know the room
-		return onLegalHold("messages of this account must be preserved; ask an operator")
-	default:
-		return onLegalHold(fmt.Sprintf("the user is in the record of the room r%d; disable the account, or end the hold", room))
 	}
+	return onLegalHold(fmt.Sprintf("the user is in the record of the room r%d; disable the account, or end the hold", room))
 }
 
 // fewRooms is the number of rooms below which findHeldRoom examines those of the
