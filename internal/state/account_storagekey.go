@@ -20,16 +20,18 @@ func (t *tx) putStorageSecret(secret []byte) {
 
 // StorageKey returns the key with which the clients of an account encrypt what
 // they store on a device. It is nil for a deleted account, and below level 3.
-func (v *View) StorageKey(account uint64) (storageKey []byte, err error) {
-	a := v.activeAccount(account)
+func (v *View) StorageKey(account uint64) ([]byte, error) { return v.storageKey(account), v.err }
+
+func (r *reader) storageKey(account uint64) (storageKey []byte) {
+	a := r.activeAccount(account)
 	if a == nil {
-		return nil, v.err
+		return nil
 	}
-	if imported := v.profile(account).StorageKey; len(imported) > 0 {
-		return slices.Clone(imported), v.err
+	if stored := r.profile(account).StorageKey; len(stored) > 0 {
+		return slices.Clone(stored)
 	}
 
-	v.readValue(storageSecretKey(), func(secret []byte) error {
+	r.readValue(storageSecretKey(), func(secret []byte) error {
 		// After a restore, another account can get the ID of a lost account.
 		mac := hmac.New(sha256.New, secret)
 		mac.Write(appendNumbers(nil, account, uint64(a.CreateTimeMs)))
@@ -37,5 +39,5 @@ func (v *View) StorageKey(account uint64) (storageKey []byte, err error) {
 		storageKey = mac.Sum(nil)
 		return nil
 	})
-	return storageKey, v.err
+	return storageKey
 }

@@ -3,6 +3,7 @@ package state
 import (
 	"bytes"
 	"testing"
+	"time"
 
 	"github.com/alecthomas/assert/v2"
 
@@ -45,6 +46,24 @@ func TestStorageKey(t *testing.T) {
 	id := h.newView().accountID("ann")
 	h.mustApply(Actor{Account: id, Session: id}, &DeleteAccount{Erase: true, PasswordVersion: h.newView().account(id).PasswordVersion})
 	assert.Zero(t, must.Get(h.newView().StorageKey(id)))
+}
+
+// TestStorageKey_ResetTime: the key outlasts a restore that corrects the creation
+// time of its account.
+func TestStorageKey_ResetTime(t *testing.T) {
+	h := newHarnessAt(t, 2)
+	raiseWithSecret(h, 1)
+	now := h.nowMS
+	h.nowMS += (100 * 24 * time.Hour).Milliseconds()
+	ann := h.addUser("ann")
+	h.mustApply(ann, &UpdateAccount{DisplayName: new("Ann")})
+	h.addUser("ben")
+	keys := [][]byte{storageKeyOf(h, "ann"), storageKeyOf(h, "ben")}
+
+	assert.NoError(t, h.state.ResetForNewCluster(NewCluster{ID: "d", NowMS: now}))
+	assert.Equal(t, now, h.newView().account(ann.Account).CreateTimeMs)
+	assert.Equal(t, keys, [][]byte{storageKeyOf(h, "ann"), storageKeyOf(h, "ben")})
+	assert.Equal(t, "Ann", h.newView().profile(ann.Account).DisplayName)
 }
 
 // TestStorageKey_Move: the key travels with an export, but does not replace the

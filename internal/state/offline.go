@@ -100,12 +100,28 @@ func (s *State) limitAccountTimes(b *pebble.Batch, nowMS int64) (err error) {
 		if r.decode(k, v, &a) && a.CreateTimeMs > nowMS {
 			a.CreateTimeMs = nowMS
 			if v, err = proto.Marshal(&a); err == nil {
-				err = b.Set(k, v, nil)
+				err = errors.Join(b.Set(k, v, nil), keepStorageKey(&r, b, parseIDKey(k)))
 			}
 		}
 		return err == nil
 	})
 	return errors.Join(err, r.err)
+}
+
+// keepStorageKey stores the key of an account in its profile, because the key
+// cannot be derived once the creation time has changed.
+func keepStorageKey(r *reader, b *pebble.Batch, account uint64) error {
+	profile := proto.CloneOf(r.profile(account))
+	profile.StorageKey = r.storageKey(account)
+	if profile.StorageKey == nil {
+		return nil
+	}
+
+	v, err := proto.Marshal(profile)
+	if err != nil {
+		return err
+	}
+	return b.Set(profileKey(account), v, nil)
 }
 
 // addSinkGaps makes each sink receive EventsSkipped, because it may have

@@ -792,8 +792,8 @@ type Profile struct {
 	// Time in the operation ID of the newest command that has disabled the
 	// account; see operation_order.go.
 	DisableTimeMs int64 `protobuf:"varint,13,opt,name=disable_time_ms,json=disableTimeMs,proto3" json:"disable_time_ms,omitempty"`
-	// The storage key that an imported account had at its source. Other accounts
-	// have a derived key; see account_storagekey.go.
+	// The storage key that the account had before an import, or before a restore
+	// reset the time. Other accounts have a derived key; see account_storagekey.go.
 	StorageKey []byte `protobuf:"bytes,14,opt,name=storage_key,json=storageKey,proto3" json:"storage_key,omitempty"`
 	// Log position of the last change of the saved messages, under which
 	// AccountEvent has its entry. From feature level 3 on.
