@@ -93,6 +93,8 @@ type importer struct {
 	unusedKeys   map[string]bool                    // of Users
 	public       map[room]bool                      // as the file says
 	skipped      map[messageID]int64                // times of the skipped messages; see replaceSkippedRoot
+	guessedRoots map[messageID]bool                 // the placeholders for unreadable lines
+	lateRoots    map[messageID]bool                 // see noteLateRoot
 	accounts     *batch                             // the users who are not sent yet, or nil
 	pendingBytes int
 	// hasUnreadableLine is true after a bad line that may have been any message.
@@ -167,7 +169,12 @@ func Import(ctx context.Context, cluster *admin.Client, name string, o Options) 
 		return Summary{DryRun: true}, err
 	}
 
-	checked, err := runPass(ctx, cluster, name, check, nil)
+	lateRoots := map[messageID]bool{}
+	checked, err := runPass(ctx, cluster, name, check, nil, lateRoots)
+	if err == nil && len(lateRoots) > 0 { // that pass has put placeholders in their way
+		check.Progress = nil
+		checked, err = runPass(ctx, cluster, name, check, nil, lateRoots)
+	}
 	checked.DryRun = true
 	switch err = cmp.Or(err, checkUnchanged(name, original)); {
 	case err != nil:
@@ -182,7 +189,7 @@ func Import(ctx context.Context, cluster *admin.Client, name string, o Options) 
 		return checked, nil
 	}
 
-	summary, err := runPass(ctx, cluster, name, o, checked.rejected)
+	summary, err := runPass(ctx, cluster, name, o, checked.rejected, lateRoots)
 	if err := cmp.Or(err, checkUnchanged(name, original)); err != nil {
 		return summary, err
 	}
@@ -211,9 +218,11 @@ func halveProgress(report func(part float64), start float64) func(part float64) 
 }
 
 // runPass reads a file once, and checks or imports it. refused has the messages
-// that the cluster has rejected in the check.
+// that the cluster has rejected in the check. It adds to lateRoots; see
+// noteLateRoot.
 func runPass(
-	ctx context.Context, cluster *admin.Client, name string, o Options, refused map[messageID]int64,
+	ctx context.Context, cluster *admin.Client, name string, o Options,
+	refused map[messageID]int64, lateRoots map[messageID]bool,
 ) (Summary, error) {
 	f, err := os.Open(name)
 	if err != nil {
@@ -246,6 +255,8 @@ func runPass(
 		uniqueNames:  map[string]room{},
 		public:       map[room]bool{},
 		skipped:      map[messageID]int64{},
+		guessedRoots: map[messageID]bool{},
+		lateRoots:    lateRoots,
 		dirName:      migration.FileDir(name),
 	}
 	maps.Copy(im.skipped, refused)
@@ -454,6 +465,7 @@ func (im *importer) addMessage(r record) {
 		return
 	}
 
+	im.noteLateRoot(r)
 	im.replaceSkippedRoot(r)
 	if kind, note := im.checker.check(r.room, r.message); note != "" {
 		im.skipMessage(r, kind, note)

@@ -351,3 +351,22 @@ func TestImport_CorrectedRoot(t *testing.T) {
 		assert.Equal(t, 1, summary.Errors)
 	})
 }
+
+// TestImport_RootAfterReply: an unreadable line does not cost a root that follows
+// its reply in the file.
+func TestImport_RootAfterReply(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cluster := chattest.Start(t, 1).Leader().Admin()
+		const file = `{"room_key":"k","sender":"ada","time":"1996-03-01T10:00:00Z","text":"first"}
+			{"room_key":"k","id":"unrea
+			{"room_key":"k","sender":"ada","time":"1996-03-02T10:00:00Z","text":"reply","thread":"root"}
+			{"room_key":"k","sender":"ada","time":"1996-03-02T10:00:00Z","text":"root","id":"root"}`
+
+		for _, o := range []Options{{SkipErrors: true, DryRun: true}, {SkipErrors: true}} {
+			summary, err := importText(t, cluster, file, o)
+			assert.NoError(t, err)
+			assert.Equal(t, 1, summary.Errors)
+		}
+		expectHistory(t, cluster, client.ToKey("k"), "ada: first|ada: reply|ada: root")
+	})
+}

@@ -34,7 +34,7 @@ func (im *importer) replaceSkippedRoot(reply record) {
 
 	timeMS, isSkipped := im.skipped[messageID{reply.room, id}]
 	isChecked := im.checker.has(reply.room, id) // but the cluster may reject it
-	mayBeUnreadable := im.hasUnreadableLine && !isChecked
+	mayBeUnreadable := im.hasUnreadableLine && !isChecked && !im.lateRoots[messageID{reply.room, id}]
 	if !isSkipped && !mayBeUnreadable {
 		return
 	}
@@ -52,6 +52,17 @@ func (im *importer) replaceSkippedRoot(reply record) {
 		}
 	}
 
+	if !isSkipped {
+		im.guessedRoots[messageID{reply.room, id}] = true
+	}
 	delete(im.skipped, messageID{reply.room, id})
 	im.appendMessage(record{place: reply.place, room: reply.room, direct: reply.direct, message: root, isPlaceholder: true})
+}
+
+// noteLateRoot recognizes a root that was not in an unreadable line after all, but
+// follows its reply in the file. Later passes give its ID to no placeholder.
+func (im *importer) noteLateRoot(r record) {
+	if id := (messageID{r.room, r.message.Id}); im.guessedRoots[id] {
+		im.lateRoots[id] = true
+	}
 }
