@@ -369,3 +369,41 @@ func TestRetryLater_Ends(t *testing.T) {
 		}
 	})
 }
+
+// A push service cannot prolong the retries with Retry-After.
+func TestRetryLater_EndsDespitePauses(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSender(t)
+		start := time.Now()
+		n := notification{Action: actionShow, tokens: []string{newToken(endpoint)}}
+		for ok := true; ok; {
+			s.pauseEnds.Add(n.tokens[0], time.Now().Add(time.Hour))
+			s.retryLater("ben", n)
+			n, ok = s.dequeue("ben")
+		}
+		if got := time.Since(start); got.Round(time.Minute) != time.Hour {
+			t.Errorf("the retries end after %v, want an hour", got)
+		}
+	})
+}
+
+// A waiting notification does not take a later edit to a device that has logged
+// out meanwhile.
+func TestDeliver_EditAfterLogout(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newScene(t, 1)
+		tablet := s.cluster.Client("ben")
+		s.setEndpoint(tablet, endpoint+"tablet")
+
+		s.outage.Store(http.StatusServiceUnavailable)
+		seq := s.send("before")
+		time.Sleep(5 * time.Second)
+		must.Do(tablet.Logout(s.ctx))
+		s.edit(seq, "after")
+		time.Sleep(time.Second)
+
+		s.outage.Store(0)
+		time.Sleep(time.Minute)
+		s.expect("after", 1, 1)
+	})
+}

@@ -70,10 +70,12 @@ func merge(queue []notification, n notification) []notification {
 			return old.Tag == n.Tag && !old.closesRoom()
 		case old.Action != actionClose:
 			if n.Action == actionUpdate && n.covers(&old) {
-				// The user may not have been told yet.
+				// The user may not have been told yet. A device that has logged
+				// out since then must not get the new text.
+				hasEnded := func(token string) bool { return !slices.Contains(n.tokens, token) }
 				n.Action = old.Action
 				n.ID = old.ID
-				n.tokens = old.tokens
+				n.tokens = slices.DeleteFunc(slices.Clone(old.tokens), hasEnded)
 				return true
 			}
 			return n.covers(&old)
@@ -111,6 +113,12 @@ func (s *Sender) retryLater(user string, n notification) {
 	}
 	backoff := wait.Backoff(n.retries, minBackoff, maxBackoff)
 	n.retryTime = time.Now().Add(max(backoff, pause))
+	if n.retries == 0 {
+		n.failTime = time.Now()
+	}
+	if n.retryTime.Sub(n.failTime) > maxRetryTime {
+		return
+	}
 	n.retries++
 
 	s.mu.Lock()

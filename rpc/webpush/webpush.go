@@ -96,6 +96,10 @@ const (
 	maxBackoff = 2048 * time.Second
 	maxRetries = 12
 
+	// maxRetryTime ends the retries that Retry-After has delayed. Without such a
+	// delay, they take 68 minutes.
+	maxRetryTime = 75 * time.Minute
+
 	// closeTimeout is the time for which Close waits for notifications.
 	closeTimeout = 2 * time.Second
 )
@@ -170,6 +174,7 @@ type notification struct {
 
 	// These fields are zero until an attempt has failed.
 	retries   int
+	failTime  time.Time // of the first attempt
 	retryTime time.Time
 	term      uint64 // of the leader that made the attempt
 }
