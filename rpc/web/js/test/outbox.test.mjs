@@ -135,6 +135,30 @@ test("two tabs send a message once, and not after one has cancelled it", async (
   for (const tab of [...tabs, frozen, openTab()]) assert.deepEqual(tab.outbox.get(key), []);
 });
 
+test("a rejected message outlasts the write of another tab, but not the user's decision there", async (t) => {
+  const { cluster, storage, openTab } = createBrowser(t);
+  const page = new EventTarget();
+  globalThis.addEventListener = page.addEventListener.bind(page);
+  t.after(() => delete globalThis.addEventListener);
+  const { outbox } = openTab();
+  const readTexts = () => {
+    page.dispatchEvent(new Event("storage"));
+    return outbox.get(key).map((m) => m.request.text);
+  };
+
+  outbox.addRejected(key, { text: "discarded" }, new ChatError("LIMIT", "limit"));
+  storage.setItem("chat outgoing ann", "[]"); // from a tab that has read the storage before
+  assert.deepEqual(readTexts(), ["discarded"]);
+
+  outbox.addRejected(key, { text: "new ID" }, new ChatError("LIMIT", "limit"));
+  outbox.addRejected(key, { text: "same ID" }, new ChatError("UNKNOWN_OUTCOME", "unknown"));
+  const other = openTab().outbox;
+  other.discard(other.get(key)[0]);
+  for (const m of other.get(key)) other.resend(m);
+  await settle();
+  assert.deepEqual([readTexts(), cluster.received], [[], ["new ID", "same ID"]]);
+});
+
 test("a tab that becomes visible sends the message of a tab that was killed", async (t) => {
   const { cluster, openTab } = createBrowser(t);
   const [killed, other] = [openTab(), openTab()];

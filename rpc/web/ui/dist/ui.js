@@ -14,5 +14,5 @@
   marked: MIT
   temml: MIT
 */
-import "./ui/chunk-P2LCXCZ4.js";
-export * from "./ui/index-J3HRUZBN.js";
+import "./ui/chunk-DDPRYZAS.js";
+export * from "./ui/index-SDK2Y2BX.js";

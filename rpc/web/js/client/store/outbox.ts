@@ -73,9 +73,10 @@ interface OutboxOptions {
  *
  * Several tabs may send a stored message, and its operation ID lets only one of
  * them succeed. But a tab must also stop an upload that has become useless, or
- * that the user has cancelled elsewhere. So a message with files, and a
- * withdrawn one, leave a tombstone in the storage. Their mere absence would prove
- * nothing, because tabs that write at the same moment overwrite each other.
+ * that the user has cancelled elsewhere, and must remove a rejected message that
+ * another tab has settled. So these messages, and a withdrawn one, leave a tombstone
+ * in the storage. Their mere absence would prove nothing, because tabs that write
+ * at the same moment overwrite each other.
  */
 export class Outbox {
   #client: Client;
@@ -164,7 +165,8 @@ export class Outbox {
     const keepsId = reason(m.error) === "UNKNOWN_OUTCOME" && !isOld;
     const uploaded = isOld || reason(m.error) === "OPERATION_TOO_OLD" ? [] : m.uploaded;
     const request = keepsId ? old : { ...old, operationId };
-    const again = withUpload({ ...m, request, uploaded, time: new Date(), error: undefined, mayHaveArrived: keepsId });
+    const outcome = { error: undefined, mayHaveArrived: keepsId, wasRejected: keepsId };
+    const again = withUpload({ ...m, ...outcome, request, uploaded, time: new Date() });
     this.#messages.set(
       key,
       this.get(key).map((o) => (o === m ? again : o)),
@@ -259,7 +261,7 @@ export class Outbox {
     for (const m of [...this.#messages.values()].flat()) {
       const key = targetKey(m.request.target!);
       const s = all.find((s) => s.id === m.request.operationId);
-      const isSettled = s ? !s.json : m.error && this.#isSaved;
+      const isSettled = s && !s.json;
 
       // A rejection without a reason concerns only the other tab, which may
       // lack the content of a file.
@@ -421,11 +423,14 @@ export class Outbox {
   }
 
   /** #remove ends a message for good. sent is set if the cluster has it. */
-  #remove(key: string, { request, files }: OutgoingMessage, sent?: Message, isWithdrawn = false) {
+  #remove(key: string, { request, files, error, wasRejected }: Entry, sent?: Message, isWithdrawn = false) {
+    const isStoredAsRejected = this.#readStored().some((s) => s.id === request.operationId && s.rejection);
+    const needsTombstone = files.length || isWithdrawn || error || wasRejected || isStoredAsRejected;
+
     this.#removed = new Set([...this.#removed, request.operationId].slice(-maxRemoved));
     this.#stop(key, request);
     this.#messages.set(key, this.#getOthers(key, request));
-    this.#store({ settled: files.length || isWithdrawn ? request.operationId : undefined });
+    this.#store({ settled: needsTombstone ? request.operationId : undefined });
     this.#options.onChange(key, sent);
   }
 
@@ -517,6 +522,9 @@ interface Entry extends OutgoingMessage {
 
   /** Whether an attempt without a response may have sent the message. */
   readonly mayHaveArrived?: boolean;
+
+  /** Whether other tabs may still show a rejection for its operation ID. */
+  readonly wasRejected?: boolean;
 
   /** It is set until the mentions are known, and has what the draft decides. */
   readonly pendingLookup?: Pick<Draft, "mentionsEveryone">;
