@@ -94,6 +94,25 @@ test("a page whose key comes late keeps the old texts, and stores the new ones",
   assert.match(store.getItem("chat changes ann"), /👍/);
 });
 
+test("an edit from before a late key keeps the text of a stored edit", { timeout: 10_000 }, async (t) => {
+  const store = newDevice();
+  const edit = (seq, text) => ({ ...typed(text), seq, revision: 0, original: "original" });
+  storeDraft(store, "1", "draft");
+  store.setItem("draft 1", JSON.stringify({ ...readDraft(store, "1"), edit: edit(1, "old edit") }));
+  let isFailing = true;
+  const GetOwnAccount = () => (isFailing ? reject("HOST_REJECTED", "unknown") : ownAccount());
+  const mirror = await openPage(t, { GetOwnAccount });
+
+  draftOf("1").change({ edit: edit(2, "new edit") });
+  draftOf("1").flush();
+  isFailing = false;
+  await until(mirror, () => mirror.account);
+
+  draftOf("1").flush();
+  const stored = readDraft(store, "1");
+  assert.deepEqual([stored.edit, stored.typed.text], [edit(2, "new edit"), "old edit\ndraft"]);
+});
+
 test("the drafts for a room that a restore has lost become rejected messages", { timeout: 5000 }, async (t) => {
   const store = newDevice();
   storeDraft(store, "1", "kept");

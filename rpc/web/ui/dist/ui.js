@@ -14,5 +14,5 @@
   marked: MIT
   temml: MIT
 */
-import "./ui/chunk-DDPRYZAS.js";
-export * from "./ui/index-SDK2Y2BX.js";
+import "./ui/chunk-BP45ZELQ.js";
+export * from "./ui/index-EY4H2JPS.js";

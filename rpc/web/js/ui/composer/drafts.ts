@@ -247,10 +247,13 @@ export class Draft implements Content {
   #loadUnlocked() {
     const { typed, replyTo, uploads, checkpoint, edit } = this;
     this.#wasLocked = false;
-    Object.assign(this, { typed: empty, replyTo: 0, uploads: [] });
+    Object.assign(this, { typed: empty, replyTo: 0, uploads: [], edit: undefined });
     this.load();
 
+    // A draft has only one edit, so the stored one becomes the text of a new message.
+    const replaced = edit && this.edit;
     if (edit) this.change({ edit });
+    if (replaced && replaced.text !== replaced.original) this.putBack({ typed: replaced, replyTo: 0, uploads: [] });
     if (typed.text || replyTo || uploads.length) this.putBack({ typed, replyTo, uploads, checkpoint });
     this.notify();
   }
