@@ -199,7 +199,7 @@ func TestChanges_Dialogs(t *testing.T) {
 	tab.chooseInAccount("Delete account")
 	tab.loseResponse("DeleteAccount", func() { tab.fill("dialog [name=password]", newPassword) })
 	tab.sees("chat-login", "")
-	tab.sees("dialog", "Your account was deleted")
+	tab.sees("dialog", "Your account was probably deleted")
 }
 
 // TestChanges_Logout: a logout without a network ends the session later, even if

@@ -14,5 +14,5 @@
   marked: MIT
   temml: MIT
 */
-import "./ui/chunk-BP45ZELQ.js";
-export * from "./ui/index-EY4H2JPS.js";
+import "./ui/chunk-JIEVSEFS.js";
+export * from "./ui/index-CNI5WCM6.js";

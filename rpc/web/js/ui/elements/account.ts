@@ -67,19 +67,20 @@ function deleteAccount(from: Element, app: ChatApp, hasPassword: boolean) {
   const text = `${t("deleteAccountRooms")} ${t("deleteAccountAbout")}`;
   ask(from, { title, text, fields, action: title, danger: true }, async (values, op) => {
     const { user } = session;
-    await op.accounts.deleteAccount(values).catch(async (err) => {
+    const response = await op.accounts.deleteAccount(values).catch(async (err) => {
       const hasEnded = reason(err) === "UNKNOWN_OUTCOME" && rejectionOf(err) === "UNAUTHENTICATED";
       if (!hasEnded || (hasPassword && (await mayExist(user, values.password)))) throw err;
     });
     if (session.user === user) void session.logOut();
     await app.drawLogin();
-    ask(app.renderRoot, { title: t("accountDeleted") });
+    ask(app.renderRoot, response ? { title: t("accountDeleted") } : { title, text: t("accountDeletedMaybe") });
   });
 }
 
 /**
  * A session also ends for other reasons than the deletion of its account. So
- * after a lost response, mayExist tries to log in.
+ * after a lost response, mayExist tries to log in. A failure is not a proof,
+ * because the password may be mistyped, or changed on another device.
  */
 async function mayExist(user: string, password: string): Promise<boolean> {
   const client = new Client(session.configuration);

@@ -362,6 +362,8 @@ export default {
   toRegistration: "إنشاء حساب جديد",
 
   accountDeleted: "تم حذف حسابك.",
+  accountDeletedMaybe:
+    "تم حذف حسابك على الأرجح، لكن التأكيد لم يصل. إذا كان لا يزال بإمكانك تسجيل الدخول، فاحذفه مرة أخرى.",
   changePassword: "تغيير كلمة المرور",
   changePasswordAbout: "سيتم تسجيل خروجك من كل الأجهزة الأخرى.",
   changePasswordItem: "تغيير كلمة المرور…",

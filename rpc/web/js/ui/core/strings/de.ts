@@ -290,6 +290,8 @@ export default {
   toRegistration: "Neues Konto erstellen",
 
   accountDeleted: "Ihr Konto wurde gelöscht.",
+  accountDeletedMaybe:
+    "Ihr Konto wurde wahrscheinlich gelöscht, aber die Bestätigung ist nicht angekommen. Wenn Sie sich noch anmelden können, löschen Sie es erneut.",
   changePassword: "Passwort ändern",
   changePasswordAbout: "Sie werden auf allen anderen Geräten abgemeldet.",
   changePasswordItem: "Passwort ändern…",

@@ -286,6 +286,8 @@ export const en = {
   toRegistration: "Create an account",
 
   accountDeleted: "Your account was deleted.",
+  accountDeletedMaybe:
+    "Your account was probably deleted, but the confirmation did not arrive. If you can still log in, delete it again.",
   changePassword: "Change password",
   changePasswordAbout: "You will be logged out on all other devices.",
   changePasswordItem: "Change password…",

@@ -297,6 +297,8 @@ export default {
   toRegistration: "Crear una cuenta",
 
   accountDeleted: "Tu cuenta se ha eliminado.",
+  accountDeletedMaybe:
+    "Es probable que tu cuenta se haya eliminado, pero no llegó la confirmación. Si aún puedes iniciar sesión, elimínala de nuevo.",
   changePassword: "Cambiar contraseña",
   changePasswordAbout: "Se cerrará tu sesión en todos los demás dispositivos.",
   changePasswordItem: "Cambiar contraseña…",

@@ -301,6 +301,8 @@ export default {
   toRegistration: "Créer un compte",
 
   accountDeleted: "Votre compte a été supprimé.",
+  accountDeletedMaybe:
+    "Votre compte a probablement été supprimé, mais la confirmation n’est pas arrivée. Si vous pouvez encore vous connecter, supprimez-le à nouveau.",
   changePassword: "Changer le mot de passe",
   changePasswordAbout: "Tous vos autres appareils seront déconnectés.",
   changePasswordItem: "Changer le mot de passe…",

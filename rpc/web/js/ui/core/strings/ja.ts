@@ -285,6 +285,8 @@ export default {
   toRegistration: "アカウントを新規作成",
 
   accountDeleted: "アカウントを削除しました。",
+  accountDeletedMaybe:
+    "アカウントは削除されたと思われますが、確認できませんでした。まだログインできる場合は、もう一度削除してください。",
   changePassword: "パスワードを変更",
   changePasswordAbout: "他のすべてのデバイスからログアウトします。",
   changePasswordItem: "パスワードを変更…",

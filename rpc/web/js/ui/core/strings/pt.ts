@@ -297,6 +297,8 @@ export default {
   toRegistration: "Criar uma conta",
 
   accountDeleted: "Sua conta foi excluída.",
+  accountDeletedMaybe:
+    "Sua conta provavelmente foi excluída, mas a confirmação não chegou. Se você ainda conseguir entrar, exclua-a novamente.",
   changePassword: "Alterar senha",
   changePasswordAbout: "Todos os seus outros dispositivos serão desconectados.",
   changePasswordItem: "Alterar senha…",

@@ -284,6 +284,7 @@ export default {
   toRegistration: "注册新账号",
 
   accountDeleted: "你的账号已注销。",
+  accountDeletedMaybe: "你的账号可能已注销，但未收到确认。如果仍能登录，请再次注销。",
   changePassword: "修改密码",
   changePasswordAbout: "你的其他设备都将退出登录。",
   changePasswordItem: "修改密码…",
