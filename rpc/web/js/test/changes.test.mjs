@@ -471,6 +471,21 @@ test("a message is withdrawn although the application denies UpdateAccount", asy
   }
 });
 
+test("a withdrawal without UpdateAccount spares a later message with the same text", async (t) => {
+  const { cluster, device } = start(t);
+  cluster.methods.updateAccount = () => {
+    throw deny();
+  };
+  const { outbox } = device.openTab();
+  outbox.send(roomId, { text: "again" });
+  device.calls = [];
+  outbox.discard(outbox.get(roomId)[0]);
+  outbox.send(roomId, { text: "again" });
+  await device.connect(t);
+
+  assert.deepEqual(cluster.texts(), ["first", "again"]);
+});
+
 test("a waiting mute replaces one that has expired meanwhile", async (t) => {
   const { cluster, device } = start(t);
   cluster.settings = { ...cluster.settings, muteEndTime: timestampFromMs(Date.now() + 60_000) };
