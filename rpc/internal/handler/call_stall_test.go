@@ -75,6 +75,7 @@ func TestSubscribe_Election(t *testing.T) {
 		h := newTestHost(t, zap.NewNop())
 		bob := h.newUser("bob")
 		stream, _ := h.mustSubscribe(bob, "")
+		opened := time.Now()
 		time.Sleep(minStreamTime)
 		announce := func(isElecting bool) {
 			t.Helper()
@@ -89,5 +90,9 @@ func TestSubscribe_Election(t *testing.T) {
 		announce(true)
 		assert.IsError(t, h.waitApplied(t.Context(), h.options.Replica.Applied()+1), errStalled)
 		announce(false)
+
+		// The heartbeats of different streams stay apart.
+		must.Get(stream.Recv())
+		assert.True(t, time.Since(opened) <= heartbeatInterval, "the election has moved the heartbeat")
 	})
 }

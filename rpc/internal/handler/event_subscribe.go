@@ -524,11 +524,15 @@ func (s *eventStream) sendReady(ctx context.Context, batches []*fanout.Batch, no
 	if err := s.collectSignals(ctx); err != nil {
 		return err
 	}
-	hasNews := len(s.signals) > 0 || s.saidElecting != s.electing.Load()
-	if !hasNews && now.Before(s.nextHeartbeat) {
+	switch {
+	case len(s.signals) > 0 || !now.Before(s.nextHeartbeat):
+		s.nextHeartbeat = s.heartbeatAfter(now)
+	case s.saidElecting != s.electing.Load():
+		// All streams send this news together. If it moved their heartbeats, these
+		// would come in bursts from then on.
+	default:
 		return nil
 	}
-	s.nextHeartbeat = s.heartbeatAfter(now)
 	return s.sendEvents(ctx, nil)
 }
 
