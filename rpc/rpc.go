@@ -145,8 +145,8 @@ func NewServer(o Options) *Server {
 	queue := o.TestQueue
 	subscribeQueue := o.TestQueue
 	if queue == nil {
-		queue = overload.NewQueue(m.Replica)
-		subscribeQueue = overload.NewQueue(nil) // a subscription needs neither the log nor a leader
+		queue = overload.NewQueue(m.Replica, m.Events.IsLate)
+		subscribeQueue = overload.NewQueue(nil, nil) // a subscription needs neither the log nor a leader
 	}
 	o.Web.Queue = queue
 

@@ -473,6 +473,14 @@ func (s *Subscription) Park(resume func()) bool {
 	return true
 }
 
+// maxWakeDelay is the wait for a CPU from which subscribers are late. It is a
+// small part of the two seconds by which a heartbeat may be late.
+const maxWakeDelay = 250 * time.Millisecond
+
+// IsLate reports whether parked subscribers have been woken, but still wait for
+// a CPU. Crowded rooms do not count, because their events always wait.
+func (h *Hub) IsLate() bool { return h.resumed.delay() >= maxWakeDelay }
+
 // WakeAll calls [Subscription.Wake] for all subscriptions.
 func (h *Hub) WakeAll() {
 	h.mu.Lock()

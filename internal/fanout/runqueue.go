@@ -3,6 +3,7 @@ package fanout
 import (
 	"runtime"
 	"sync"
+	"time"
 
 	"example.com/chat/internal/base/stack"
 )
@@ -25,16 +26,33 @@ const functionsPerGoroutine = 32
 // lets the others run, and ends after functionsPerGoroutine functions.
 type RunQueue struct {
 	mu       sync.Mutex // guards the fields below
-	waiting  []func()
+	waiting  []queuedFunc
 	hasSpare bool // a goroutine is started, and has not yet taken a function
+}
+
+type queuedFunc struct {
+	run     func()
+	addTime time.Time
 }
 
 // Add makes f run soon. It does not block.
 func (q *RunQueue) Add(f func()) {
+	queued := queuedFunc{f, time.Now()}
+
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.waiting = append(q.waiting, f)
+	q.waiting = append(q.waiting, queued)
 	q.ensureSpareLocked()
+}
+
+// delay returns how long the oldest function has waited, or 0 if none waits.
+func (q *RunQueue) delay() time.Duration {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if len(q.waiting) == 0 {
+		return 0
+	}
+	return time.Since(q.waiting[0].addTime)
 }
 
 func (q *RunQueue) ensureSpareLocked() {
@@ -50,8 +68,8 @@ func (q *RunQueue) run() {
 	q.mu.Lock()
 	q.hasSpare = false
 	for n := 0; n < functionsPerGoroutine && len(q.waiting) > 0; n++ {
-		f := q.waiting[0]
-		q.waiting[0] = nil
+		f := q.waiting[0].run
+		q.waiting[0] = queuedFunc{}
 		q.waiting = q.waiting[1:]
 		q.ensureSpareLocked()
 

@@ -102,7 +102,7 @@ func (c *oneCPU) run(stop <-chan struct{}) {
 		q.mu.Unlock()
 
 		for _, f := range waiting {
-			f()
+			f.run()
 		}
 		if len(waiting) == 0 {
 			select {

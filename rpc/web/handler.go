@@ -68,7 +68,7 @@ type Options struct {
 // see [Mount].
 func New(o Options) http.Handler {
 	if o.Queue == nil {
-		o.Queue = overload.NewQueue(nil)
+		o.Queue = overload.NewQueue(nil, nil)
 	}
 
 	turns := newCodingQueue()

@@ -40,7 +40,7 @@ func TestSplit_UserTimeout(t *testing.T) {
 // would end it behind a proxy whose client is slow.
 func TestUpgrade_UserTimeout(t *testing.T) {
 	l := reportingListener{must.Get(net.Listen("tcp", "127.0.0.1:0")), make(chan net.Conn, 1)}
-	forGRPC, forHTTP := split(connlimit.NewListener(l, connlimit.Connections(), overload.NewQueue(nil)))
+	forGRPC, forHTTP := split(connlimit.NewListener(l, connlimit.Connections(), overload.NewQueue(nil, nil)))
 	sockets := make(chan *socketConn, 1)
 	server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		sockets <- upgrade(w, r, guard.SlowCalls{})

@@ -23,7 +23,7 @@ func TestListener(t *testing.T) {
 	assert.NoError(t, err)
 	defer func() { _ = inner.Close() }() // nothing depends on it
 	conns := limit.NewShares[netip.Prefix](2)
-	l := NewListener(inner, conns, overload.NewQueue(nil))
+	l := NewListener(inner, conns, overload.NewQueue(nil, nil))
 	connect := func(from string) (client, server net.Conn) {
 		d := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.ParseIP(from)}}
 		client, err := d.DialContext(t.Context(), "tcp", inner.Addr().String())
@@ -69,7 +69,7 @@ func TestListener(t *testing.T) {
 func TestHandshake_ClientHasLeft(t *testing.T) {
 	inner, err := net.Listen("tcp", "127.0.0.1:0")
 	assert.NoError(t, err)
-	l := NewListener(inner, limit.NewShares[netip.Prefix](2), overload.NewQueue(nil))
+	l := NewListener(inner, limit.NewShares[netip.Prefix](2), overload.NewQueue(nil, nil))
 	defer func() { _ = l.Close() }() // nothing depends on it
 	client, dialErr := net.Dial("tcp", inner.Addr().String())
 	server, acceptErr := l.Accept()

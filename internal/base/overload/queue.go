@@ -41,9 +41,9 @@ const (
 	// log. It is half of a log entry, so the entries of all nodes stay large.
 	maxBacklog = 256
 
-	// While raft is behind, a turn pauses, and checks again at pauseInterval. It
-	// pauses at most for maxPause, so that a node without a quorum still serves
-	// reads, and sends its clients elsewhere.
+	// While raft or the streams are behind, a turn pauses, and checks again at
+	// pauseInterval. It pauses at most for maxPause, so that a node without a
+	// quorum still serves reads, and sends its clients elsewhere.
 	pauseInterval = 2 * time.Millisecond
 	maxPause      = 50 * time.Millisecond
 
@@ -98,6 +98,8 @@ type queue struct {
 	cpuTime func() time.Duration
 	yield   func() // waits for one round of the scheduler
 
+	areStreamsLate func() bool
+
 	mu              sync.Mutex // guards the fields below
 	probing         bool       // a goroutine has been waiting for a CPU since probeTime
 	probeTime       time.Time
@@ -120,8 +122,16 @@ type idleReplica struct{}
 func (idleReplica) Backlog() int   { return 0 }
 func (idleReplica) Leader() string { return "self" }
 
-// NewQueue returns an empty queue. If replica is nil, only the CPUs count.
-func NewQueue(replica Replica) Queue { return newQueue(replica) }
+// NewQueue returns an empty queue. areStreamsLate reports whether events and
+// heartbeats wait for a CPU, and must be fast. If both arguments are nil, only
+// the CPUs count.
+func NewQueue(replica Replica, areStreamsLate func() bool) Queue {
+	q := newQueue(replica)
+	if areStreamsLate != nil {
+		q.areStreamsLate = areStreamsLate
+	}
+	return q
+}
 
 func newQueue(replica Replica) *queue {
 	if replica == nil {
@@ -136,6 +146,8 @@ func newQueue(replica Replica) *queue {
 		replica: replica,
 		cpuTime: sysinfo.CPUTime,
 		yield:   runtime.Gosched,
+
+		areStreamsLate: func() bool { return false },
 	}
 }
 
@@ -181,12 +193,15 @@ func (q *queue) WaitRead(ctx context.Context, from netip.Prefix) {
 func (q *queue) hasBacklog() bool { return q.replica.Backlog() >= maxBacklog }
 
 // wait returns at the end of a network's turn, or with the cause of ctx. The turn
-// first pauses while raft is behind and the overload lasts.
-func (q *queue) wait(ctx context.Context, from netip.Prefix, isBehind func() bool) error {
+// first pauses while raft or the streams are behind, and the overload lasts.
+func (q *queue) wait(ctx context.Context, from netip.Prefix, isRaftBehind func() bool) error {
 	if !q.IsOverloaded() {
 		return nil
 	}
 
+	// A client whose heartbeat is late connects again, which costs as much as a
+	// hundred heartbeats. So the node first serves the clients that it has.
+	isBehind := func() bool { return isRaftBehind() || q.areStreamsLate() }
 	return q.turns.Do(ctx, from, func() error {
 		for end := time.Now().Add(maxPause); isBehind() && q.IsOverloaded() && time.Now().Before(end); {
 			time.Sleep(pauseInterval)

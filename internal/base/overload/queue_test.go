@@ -157,6 +157,21 @@ func TestQueue_Pause(t *testing.T) {
 	}
 }
 
+// TestQueue_LateStreams: turns pause for a limited time while the streams of the
+// node wait for a CPU.
+func TestQueue_LateStreams(t *testing.T) {
+	for late, want := range map[time.Duration]time.Duration{0: 0, maxPause / 5: maxPause / 5, time.Hour: maxPause} {
+		synctest.Test(t, func(t *testing.T) {
+			start := time.Now()
+			q := NewQueue(nil, func() bool { return time.Since(start) < late }).(*queue)
+			q.overloadedUntil = start.Add(overloadTime)
+
+			q.WaitRead(t.Context(), netip.Prefix{})
+			assert.Equal(t, want, time.Since(start))
+		})
+	}
+}
+
 // TestQueue_PauseEndsWithOverload: on a node without a quorum, the waiting calls
 // no longer pause once the CPUs are idle.
 func TestQueue_PauseEndsWithOverload(t *testing.T) {

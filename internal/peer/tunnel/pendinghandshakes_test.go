@@ -215,7 +215,7 @@ func TestHandshake_ExemptsConn(t *testing.T) {
 	conns := limit.NewShares[netip.Prefix](1)
 	server := grpc.NewServer()
 	start("b").Register(server)
-	go func() { _ = server.Serve(connlimit.NewListener(l, conns, overload.NewQueue(nil))) }() // ends with Stop
+	go func() { _ = server.Serve(connlimit.NewListener(l, conns, overload.NewQueue(nil, nil))) }() // ends with Stop
 	defer server.Stop()
 
 	if _, err := start("a").Dial(t.Context(), Call, "b", l.Addr().String()); err != nil {

@@ -363,7 +363,7 @@ func TestSocket_ExemptFromGuard(t *testing.T) {
 	defer b.Close()
 	defer a.Close()
 	server := httptest.NewUnstartedServer(b)
-	server.Listener = connlimit.NewListener(server.Listener, limit.NewShares[netip.Prefix](1), overload.NewQueue(nil))
+	server.Listener = connlimit.NewListener(server.Listener, limit.NewShares[netip.Prefix](1), overload.NewQueue(nil, nil))
 	server.Start()
 	defer server.Close()
 

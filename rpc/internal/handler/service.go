@@ -231,7 +231,7 @@ func New(o Options) *Service {
 		o.ObserveRequest = func(string, time.Duration) {}
 	}
 	if o.Queue == nil {
-		o.Queue = overload.NewQueue(nil)
+		o.Queue = overload.NewQueue(nil, nil)
 	}
 	if o.SubscribeQueue == nil {
 		o.SubscribeQueue = o.Queue
