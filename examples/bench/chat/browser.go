@@ -92,6 +92,9 @@ func (b *browser) receive(onFrame func([]byte)) error {
 		}
 		isAwaited := b.respond(response.Id, response)
 		if !isAwaited && response.Id == subscriptionID {
+			if b.onRejection != nil {
+				b.onRejection("end of a stream: " + response.GetFailure().GetReason())
+			}
 			return fmt.Errorf("the subscription has ended: %v", response.GetFailure())
 		}
 	}

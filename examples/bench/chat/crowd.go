@@ -123,11 +123,11 @@ func (c *crowd) measureFailover(ctx context.Context) error {
 	killTime := time.Now()
 	c.Kill(c.killed)
 	after, err := c.watch(ctx, func(seen *sighting) error { return c.awaitPages(ctx, seen, killTime) })
+	c.takeFailedSends("failover") // prints the rejections
 	if err != nil {
 		return err
 	}
 
-	c.takeFailedSends("failover") // prints the rejections
 	outage := max(after.lastResumed.Sub(killTime), 0)
 	failed := before.failedSends + after.failedSends
 	c.addTimed("after the kill", after.Timed)

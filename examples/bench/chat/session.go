@@ -5,6 +5,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"sync"
@@ -59,6 +60,9 @@ func (s *session) stayConnected() {
 			return
 		}
 
+		if errors.Is(context.Cause(b.ctx), errNoResponse) {
+			s.busy.countRejection("late heartbeat")
+		}
 		resume := s.busy.countInterruption()
 		delay := max(minRetryDelay+rand.N(reconnectSpread), minBackoff)
 		_ = harness.Sleep(s.ctx, delay) // the next call checks the context
@@ -78,6 +82,9 @@ func (s *session) connectPatiently() *browser {
 			return b
 		}
 		b.end(err)
+		if errors.Is(context.Cause(b.ctx), errNoResponse) {
+			s.busy.countRejection("slow handshake or subscription")
+		}
 
 		growth := min(time.Since(start)/2, maxBackoff-minBackoff)
 		_ = harness.Sleep(s.ctx, minBackoff+growth-rand.N(growth/2+1)) // the loop checks the context
@@ -98,6 +105,7 @@ func (s *session) connect(b *browser) error {
 	if err != nil {
 		return err
 	}
+	silence.conn.Store(b.socket.conn)
 
 	s.mu.Lock()
 	cursor := s.cursor

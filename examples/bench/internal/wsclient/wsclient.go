@@ -8,12 +8,15 @@ package wsclient
 import (
 	"bufio"
 	"context"
+	"crypto/tls"
 	"fmt"
 	"io"
 	"net"
 	"slices"
+	"syscall"
 
 	"github.com/gobwas/ws"
+	"golang.org/x/sys/unix"
 
 	"example.com/chat/examples/bench/internal/harness"
 )
@@ -67,6 +70,22 @@ func (c *Conn) Read() ([]byte, error) {
 			return c.message, nil
 		}
 	}
+}
+
+// HasUnread reports whether the kernel has data that Read has not taken yet. Any
+// goroutine may call it.
+func (c *Conn) HasUnread() (hasUnread bool) {
+	raw, err := c.conn.(*tls.Conn).NetConn().(syscall.Conn).SyscallConn()
+	if err != nil {
+		return false
+	}
+
+	// Control fails if the connection is closed, and then it has no data.
+	_ = raw.Control(func(fd uintptr) {
+		n, _, err := unix.Recvfrom(int(fd), make([]byte, 1), unix.MSG_PEEK|unix.MSG_DONTWAIT)
+		hasUnread = err == nil && n > 0
+	})
+	return hasUnread
 }
 
 // Write sends a frame in one piece, as a browser does. It overwrites the
