@@ -12,7 +12,9 @@ import (
 	"strings"
 	"sync/atomic"
 
+	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/status"
 
 	"example.com/chat"
 	"example.com/chat/examples/bench/internal/harness"
@@ -67,9 +69,9 @@ func startNode(config harness.NodeConfig) (describe func(*harness.Usage), err er
 	}
 
 	return func(u *harness.Usage) {
-		status := node.Status()
-		u.LogEntries = status.Committed
-		u.Term = status.Term
+		nodeStatus := node.Status()
+		u.LogEntries = nodeStatus.Committed
+		u.Term = nodeStatus.Term
 		u.AuthorizerCalls = authorizerCalls.Load()
 	}, nil
 }
@@ -149,7 +151,8 @@ func authenticateByName(ctx context.Context) (chat.Identity, error) {
 	header := strings.Join(metadata.ValueFromIncomingContext(ctx, "authorization"), "")
 	name, ok := strings.CutPrefix(header, "Bearer ")
 	if !ok {
-		return chat.Identity{}, chat.Reject("the request has no token")
+		// Unlike chat.Reject, a status also compiles with the checkouts of -before.
+		return chat.Identity{}, status.Error(codes.Unauthenticated, "the request has no token")
 	}
 	return chat.Identity{ID: name, DisplayName: displayName(name)}, nil
 }
