@@ -21,7 +21,7 @@ import (
 // same records through the cache as their snapshots have. Some batches are
 // closed without a commit, and the smaller cache drops records all the time.
 func TestSharedReads(t *testing.T) {
-	randomized.Run(t, randomized.Seeds{Count: 2}, func(t *testing.T, seed uint64) {
+	randomized.Run(t, randomized.Seeds{Count: 2, Regressions: []uint64{270106000008}}, func(t *testing.T, seed uint64) {
 		cacheBytes := []int{viewCacheBytes, 20_000}[seed%2]
 		h := newHarness(t)
 		g := statetest.NewGenerator(seed)
@@ -86,7 +86,7 @@ func compareWithSnapshot(t *testing.T, v *View, keys []string) {
 		t.Errorf("the view has %v, and its snapshot %v, %v", v.meta, meta, err)
 	}
 
-	uncached := &reader{store: v.snapshot}
+	uncached := &reader{store: v.snapshot, logTimeMS: v.logTimeMS}
 	read := func(r *reader, k string) (value []byte) {
 		r.readValue([]byte(k), func(v []byte) error {
 			value = append([]byte{}, v...)
