@@ -222,7 +222,7 @@ func (im *importer) openRoom() (r *Result) {
 	case len(members) == 0 && len(c.Messages)+len(c.Memberships) == 0 && c.Details == nil:
 		return &Result{}
 	default:
-		// Without an owner, the room would need an operator, or go to a stranger.
+		// Without an owner, the room would need an operator, or go to a non-member.
 		hasNoMembers := len(members)+len(c.Memberships) == 0 && c.Details == nil
 		if hasNoMembers && c.Public && hasSender(c.Messages[0]) {
 			members = []uint32{c.Messages[0].Sender}

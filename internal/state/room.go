@@ -284,8 +284,8 @@ func (t *tx) joinRoom(c *JoinRoom) *Result {
 }
 
 // mayClaim reports whether the actor may become the owner of a room without one
-// by joining it. An owner can delete all messages and sees all members, so a
-// stranger gets only a room that has neither.
+// by joining it. An owner can delete all messages and sees all members, so any
+// user but the creator gets only a room that has neither.
 func (t *tx) mayClaim(rec *fsmpb.Room) bool {
 	isUnused := rec.Members == 0 && rec.LastSeq == 0
 	return isUnused || t.account == rec.Creator || t.batch.meta.Level < 3

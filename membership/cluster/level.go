@@ -21,7 +21,7 @@ var protections = []Protection{
 	{3, "a former member does not reach a banned or invited user who joins later"},
 	{3, "the deletion of an account keeps a private room with the messages of other users"},
 	{3, "a read-only or deactivated user does not become the owner of a room"},
-	{3, "a stranger does not become the owner of a room with messages or members by joining it"},
+	{3, "only its creator becomes the owner of a room with messages or members by joining it"},
 	{3, "simultaneous changes of different rules or notification settings all take effect"},
 }
 
