@@ -17,7 +17,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v5
         with:
-          go-version: "1.26" # the newest patch release; go.mod names the oldest
+          go-version: "1.27" # the newest patch release; go.mod names the oldest
           check-latest: true
           cache: false # other workflows can write to the cache
       - run: make vulncheck

@@ -32,7 +32,7 @@ func TestScript(t *testing.T) {
 	heavy.Only(t)
 	t.Parallel()
 	if _, err := exec.LookPath("node"); err != nil && os.Getenv("CHAT_BROWSER") != "required" {
-		t.Skip("no Node.js; install it with: apt-get install nodejs")
+		t.Skip("no Node.js; install Node.js 26")
 	}
 
 	c := chattest.New(t, 1, chattest.WithOptions(func(_ int, o *chat.Options) {
@@ -78,7 +78,7 @@ func TestScript(t *testing.T) {
 	for name, args := range map[string][]string{
 		"full":    {"testdata/tokens.mjs", server.URL, "full", lifetime},
 		"reduced": {"testdata/tokens.mjs", server.URL, "reduced", lifetime},
-		"socket":  {"--experimental-websocket", "testdata/socket.mjs", server.URL},
+		"socket":  {"testdata/socket.mjs", server.URL},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -33,7 +33,7 @@ func TestScript_Files(t *testing.T) {
 	heavy.Only(t)
 	t.Parallel()
 	if _, err := exec.LookPath("node"); err != nil && os.Getenv("CHAT_BROWSER") != "required" {
-		t.Skip("no Node.js; install it with: apt-get install nodejs")
+		t.Skip("no Node.js; install Node.js 26")
 	}
 
 	c := chattest.New(t, 5, chattest.WithOptions(func(_ int, o *chat.Options) {

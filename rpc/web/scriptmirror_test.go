@@ -31,7 +31,7 @@ func TestScript_Mirror(t *testing.T) {
 	c := newMirrorCluster(t, 1)
 	server := httptest.NewServer(c.Nodes[0].Handler("/"))
 	defer server.Close()
-	cmd := exec.CommandContext(t.Context(), "node", "--experimental-websocket", "testdata/mirror.mjs", server.URL)
+	cmd := exec.CommandContext(t.Context(), "node", "testdata/mirror.mjs", server.URL)
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Errorf("%v\n%.4000s", err, out)
 	}
@@ -50,7 +50,7 @@ func TestScript_MirrorRandom(t *testing.T) {
 // such as "kill 2". It confirms each command with an empty line.
 func runRandomMirrors(t *testing.T, seed uint64) {
 	c := newMirrorCluster(t, 3)
-	cmd := exec.CommandContext(t.Context(), "node", "--experimental-websocket", "testdata/randommirror.mjs", fmt.Sprint(seed))
+	cmd := exec.CommandContext(t.Context(), "node", "testdata/randommirror.mjs", fmt.Sprint(seed))
 	var servers []*faultyServer
 	for _, n := range c.Nodes {
 		s := newFaultyServer(t, n.Handler("/"))
@@ -105,7 +105,7 @@ func runRandomMirrors(t *testing.T, seed uint64) {
 func newMirrorCluster(t *testing.T, nodes int) *chattest.Cluster {
 	t.Helper()
 	if _, err := exec.LookPath("node"); err != nil && os.Getenv("CHAT_BROWSER") != "required" {
-		t.Skip("no Node.js; install it with: apt-get install nodejs")
+		t.Skip("no Node.js; install Node.js 26")
 	}
 	return chattest.New(t, nodes, chattest.WithOptions(func(_ int, o *chat.Options) {
 		o.PublicDirectory = true

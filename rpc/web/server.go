@@ -193,7 +193,7 @@ func (l errorLog) Write(line []byte) (int, error) {
 //   - A connection ends after 2 minutes without a request. An HTTP/2 connection
 //     also ends if its client does not respond to a ping.
 //
-// In Go 1.26, the timer of IdleTimeout keeps the memory of an HTTP/2 connection
+// In Go 1.27, the timer of IdleTimeout keeps the memory of an HTTP/2 connection
 // that the client has closed during a request, so short connections could
 // exhaust the memory. The server therefore closes idle connections through
 // ConnState.

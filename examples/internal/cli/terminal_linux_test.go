@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
+	vt "charm.land/cvt"
 	"github.com/alecthomas/assert/v2"
-	"github.com/charmbracelet/x/vt"
 	"golang.org/x/sys/unix"
 
 	"example.com/chat/internal/dev/heavy"

@@ -1,5 +1,5 @@
 # docker build -f examples/standalone/deploy/Dockerfile -t registry.example/chat:1 .
-FROM golang:1.26 AS build
+FROM golang:1.27 AS build
 WORKDIR /src
 COPY . .
 RUN CGO_ENABLED=0 go build -trimpath -o /standalone ./examples/standalone

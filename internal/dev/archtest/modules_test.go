@@ -53,6 +53,7 @@ var nodeModules = slices.Concat(clientModules, []string{
 	"github.com/go-logr/stdr",
 	"go.opentelemetry.io/auto/sdk",
 	"go.opentelemetry.io/otel",
+	"go.opentelemetry.io/otel/log",
 	"go.opentelemetry.io/otel/metric",
 	"go.opentelemetry.io/otel/trace",
 

@@ -69,7 +69,7 @@ func TestBackend(t *testing.T) {
 		"backend.mjs":       source,
 		"public/index.html": readExamples(t, docs+"howto/backend.md", "html"),
 	})
-	installPackage(t, dir, "express@5.1.0", "jose@6.1.0", "standardwebhooks@1.0.0")
+	installPackage(t, dir, "express@5.3.0", "jose@6.3.3", "standardwebhooks@1.4.2")
 
 	port := testport.One(t)
 	addr := "localhost:" + port
@@ -190,7 +190,7 @@ func TestOIDC(t *testing.T) {
 	dir := t.TempDir()
 	addr := testport.Addr(t)
 	writeFiles(t, dir, map[string]string{"package.json": "{}", "provider.mjs": oidcProvider})
-	runCommand(t, dir, "npm", "install", "--no-audit", "--no-fund", "--ignore-scripts", "--prefer-offline", "oidc-provider@8.8.1")
+	runCommand(t, dir, "npm", "install", "--no-audit", "--no-fund", "--ignore-scripts", "--prefer-offline", "oidc-provider@9.17.0")
 	stop := startServer(t, dir, addr, nil, "provider.mjs", addr, "old")
 	c := startCluster(t, "--jwt-keys", "http://"+addr+"/jwks", "--jwt-issuer", "http://"+addr, "--jwt-audience", "urn:shop")
 

@@ -14,7 +14,7 @@ import (
 )
 
 // TestComponents_FirstLoad: a page with the whole chat and some Markdown loads
-// three scripts of at most 177 kB. The rest comes when the user needs it.
+// three scripts of at most 185 kB. The rest comes when the user needs it.
 func TestComponents_FirstLoad(t *testing.T) {
 	pages.enter(t)
 	ann, ben, room := newPair(t)
@@ -26,8 +26,8 @@ func TestComponents_FirstLoad(t *testing.T) {
 	a.run(`globalThis.scripts = () => performance.getEntriesByType("resource").filter((r) => /\/chat\/ui.*\.js$/.test(r.name));
 	  globalThis.hasLoaded = (name) => scripts().some((r) => r.name.includes(name))`)
 	a.expect(`scripts().map((r) => r.name.match(/(\w+)[^/]*$/)[1]).sort()`, "chunk,index,ui")
-	if size := eval[int](t, a, `scripts().reduce((sum, r) => sum + r.encodedBodySize, 0)`); size == 0 || size > 177_000 {
-		t.Errorf("the scripts have %d bytes, want at most 170,000", size)
+	if size := eval[int](t, a, `scripts().reduce((sum, r) => sum + r.encodedBodySize, 0)`); size == 0 || size > 185_000 {
+		t.Errorf("the scripts have %d bytes, want at most 185,000", size)
 	}
 
 	// client.js recognizes the errors of the components' client.

@@ -22,14 +22,14 @@ func TestFrameworks(t *testing.T) {
 	waits.enter(t)
 	needBrowser(t)
 
-	const radix = "@radix-ui/react-dialog@1.3.7"
+	const radix = "@radix-ui/react-dialog@1.3.9"
 	for _, c := range []struct {
 		name, source string
 		packages     []string
 	}{
-		{"React 18", "react.jsx", []string{"react@18.3.1", "react-dom@18.3.1", radix, "jsdom@26.1.0"}},
-		{"React 19", "react.jsx", []string{"react@19.3.1", "react-dom@19.3.1", radix, "jsdom@26.1.0"}},
-		{"Vue", "vue.js", []string{"vue@3.5.48", "vite@8.4.6", "@vitejs/plugin-vue@6.1.1"}},
+		{"React 18", "react.jsx", []string{"react@18.3.1", "react-dom@18.3.1", radix, "jsdom@31.3.0"}},
+		{"React 19", "react.jsx", []string{"react@19.3.1", "react-dom@19.3.1", radix, "jsdom@31.3.0"}},
+		{"Vue", "vue.js", []string{"vue@3.5.49", "vite@8.4.6", "@vitejs/plugin-vue@6.1.2"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			if c.name == "React 18" {

@@ -123,7 +123,7 @@ func checkHTTP(t *testing.T, url string) {
 	}
 
 	out, err := exec.CommandContext(testContext(t),
-		"node", "--no-warnings", "--experimental-websocket", "testdata/client.mjs", url+"/chat").CombinedOutput()
+		"node", "--no-warnings", "testdata/client.mjs", url+"/chat").CombinedOutput()
 	for line := range strings.Lines(string(out)) {
 		t.Logf("%.300s", line) // a stack trace contains the whole client
 	}

@@ -92,7 +92,7 @@ func startTraffic(t *testing.T, d *deployment) *traffic {
 	assert.NoError(t, err)
 	d.writeFile("bob.mjs", string(script))
 	d.writeFile("client.mjs", d.get("https://"+d.addr+"/chat/client.js"))
-	js := d.command("node", "--experimental-websocket", "bob.mjs", "https://"+d.addr+"/chat", password)
+	js := d.command("node", "bob.mjs", "https://"+d.addr+"/chat", password)
 	js.Env = append(os.Environ(), "NODE_EXTRA_CA_CERTS=cert.pem")
 	tr.jsInput, err = js.StdinPipe()
 	assert.NoError(t, err)

@@ -41,11 +41,6 @@ const (
 	runsVariable = "CHAT_RANDOM_RUNS"
 )
 
-// Go 1.26 prints the labels of reportFailure only with this setting.
-func init() {
-	_ = os.Setenv("GODEBUG", strings.TrimPrefix(os.Getenv("GODEBUG")+",tracebacklabels=1", ",")) // the value is valid
-}
-
 // Seeds are the seeds of a test, unless the environment selects others.
 type Seeds struct {
 	// Count is the number of seeds, which begin with 0.

@@ -82,8 +82,7 @@ async function newUser(path) {
     await until(() => user.texts.length >= user.sent.length);
     assert.deepEqual(user.texts.toSorted(), user.sent.toSorted());
     closed.abort();
-    // In Node.js 20, a socket whose handshake has failed never becomes CLOSED.
-    await until(() => user.sockets.every((socket) => socket.readyState >= WebSocket.CLOSING));
+    await until(() => user.sockets.every((socket) => socket.readyState === WebSocket.CLOSED));
   };
 
   await new Promise(async (onLive) => {

@@ -14,5 +14,5 @@
   marked: MIT
   temml: MIT
 */
-import "./ui/chunk-JIEVSEFS.js";
-export * from "./ui/index-CNI5WCM6.js";
+import "./ui/chunk-SLZKJIWF.js";
+export * from "./ui/index-7LYOKAXA.js";

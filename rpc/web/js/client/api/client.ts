@@ -510,7 +510,7 @@ export class Client {
 
     const unsubscribe = visibility.subscribe(updateAway);
     try {
-      for (let cursor = start ?? ""; ; ) {
+      for (let cursor = start ?? ""; ;) {
         try {
           for await (const frame of this.#readFrames(token, { ...options, cursor }, open)) {
             if (o.signal?.aborted) return;

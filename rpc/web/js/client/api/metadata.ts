@@ -101,7 +101,7 @@ const newEXIF = (orientation: number) =>
 
 function cleanJPEG(b: Bytes): Bytes[] {
   const parts = [b.subarray(0, 2)];
-  for (let at = findMarker(b, 2); at + 4 <= b.length && b[at + 1] !== 0xd9; ) {
+  for (let at = findMarker(b, 2); at + 4 <= b.length && b[at + 1] !== 0xd9;) {
     const marker = b[at + 1];
     const end = at + 2 + view(b).getUint16(at + 2);
     const next = findMarker(b, end);
@@ -140,7 +140,7 @@ const pngChunks = /IHDR|PLTE|IDAT|IEND|CgBI|tRNS|gAMA|cHRM|sRGB|iCCP|cICP|mDCV|c
 
 function cleanPNG(b: Bytes): Bytes[] {
   const parts = [b.subarray(0, 8)];
-  for (let at = 8, type = ""; at + 12 <= b.length && type !== "IEND"; ) {
+  for (let at = 8, type = ""; at + 12 <= b.length && type !== "IEND";) {
     const end = at + 12 + view(b).getUint32(at);
     type = text(b, at + 4, 4);
     if (pngChunks.test(type)) parts.push(b.subarray(at, end));
@@ -166,7 +166,7 @@ function crc32(b: Bytes): number {
 function cleanWebP(b: Bytes): Bytes[] {
   const parts = [b.subarray(0, 12)];
   const fileEnd = Math.min(b.length, 8 + view(b).getUint32(4, true));
-  for (let at = 12; at + 8 <= fileEnd; ) {
+  for (let at = 12; at + 8 <= fileEnd;) {
     const size = view(b).getUint32(at + 4, true);
     const end = at + 8 + size + (size % 2);
     const chunk = b.subarray(at, end);

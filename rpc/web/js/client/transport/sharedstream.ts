@@ -220,7 +220,7 @@ export class SharedStream {
    * tab holds the lock, it has the connection.
    */
   async #holdLock(signal: AbortSignal) {
-    for (let steal = false; !signal.aborted && !this.#error; ) {
+    for (let steal = false; !signal.aborted && !this.#error;) {
       this.#lockRequest = new AbortController();
       const lost = new AbortController();
       const options = steal ? { steal } : { signal: anySignal(signal, this.#lockRequest.signal) };

@@ -59,7 +59,7 @@ async function* splitMessages(chunks: AsyncIterable<Uint8Array>) {
     missing -= chunk.length;
     if (missing > 0) continue;
 
-    for (let rest = concat(parts); ; ) {
+    for (let rest = concat(parts); ;) {
       const size = rest.length < prefixBytes ? 0 : new DataView(rest.buffer).getUint32(rest.byteOffset + 1);
       const end = prefixBytes + size;
       parts = [rest];

@@ -21,12 +21,12 @@ const write = (name, text) => writeFileSync(join(project, name), text);
 const npmProgram = (name) => join(installed, name, "node_modules/.bin", name);
 
 /** Each runtime returns the command that runs the tour with the arguments. */
-const node = (name) => ({ command: (args) => [join(installed, name, "bin/node"), writeMain(name, args)] });
 const runtimes = {
-  node20: { ...node("node20"), lacks: ["socket", "ping"] }, // it has no WebSocket
-  node22: node("node22"),
-  node24: node("node24"),
-  node26: node("node26"),
+  node: { command: (args) => [process.execPath, writeMain("node", args)] },
+  "no-websocket": {
+    command: (args) => [process.execPath, "--no-experimental-websocket", writeMain("no-websocket", args)],
+    lacks: ["socket", "ping"],
+  },
   deno: { command: (args) => [npmProgram("deno"), "run", "--allow-net", "--allow-env", writeMain("deno", args)] },
   bun: { command: (args) => [npmProgram("bun"), writeMain("bun", args)] },
   workerd: { command: prepareWorker },

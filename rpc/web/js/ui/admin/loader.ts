@@ -99,7 +99,7 @@ export class PagedList<T> {
       const tokens = this.#tokens;
       // A node examines a limited number of records for each call, so a
       // response can be empty before the end.
-      for (let pageToken = tokens.at(-1)!; ; ) {
+      for (let pageToken = tokens.at(-1)!; ;) {
         const [items, next] = await read({ pageSize, pageToken }, o);
         if (items.length || !next) return { items, tokens, next };
         pageToken = next;

@@ -160,7 +160,7 @@ export class Scroller {
     const rows = this.#list.children as HTMLCollectionOf<HTMLElement>;
 
     let first = 0;
-    for (let end = rows.length; first < end; ) {
+    for (let end = rows.length; first < end;) {
       const middle = (first + end) >> 1;
       if (this.#offset(rows[middle]) + rows[middle].offsetHeight > top) end = middle;
       else first = middle + 1;

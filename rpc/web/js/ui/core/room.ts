@@ -147,7 +147,7 @@ export async function withRoomName<T>(
   // A name cannot mix directions, but a single word rarely does.
   const stems = [words.join("-"), words.find((word) => /^\p{L}/u.test(word)), "room"].filter(Boolean);
 
-  for (let i = 0, taken = words.length ? 0 : 1; ; ) {
+  for (let i = 0, taken = words.length ? 0 : 1; ;) {
     // Random digits find a free name however many rooms have this title.
     const suffix = taken ? `-${Math.floor(10 ** (taken + 1) * (1 + 9 * random))}` : "";
     const name = shorten(stems[i]!) + suffix;

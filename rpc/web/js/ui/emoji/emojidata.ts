@@ -18,6 +18,7 @@ export const data: string[] = [
 🙂||slightly_smiling_face|happy smile
 🙃||upside_down_face|hehe smile
 🫠||melting_face|disappear dissolve embarrassed haha heat hot liquid lol melt sarcasm sarcastic
+🫫||cracking_face|breaking crumbling masking resilience reveal tension transformation
 😉||wink|winking face flirt heartbreaker sexy slide tease winks
 😊||blush|smiling face with eyes eye glad satisfied smile
 😇||innocent|smiling face with halo angel angelic angels blessed fairy fairytale fantasy happy peaceful smile spirit tale
@@ -42,7 +43,7 @@ export const data: string[] = [
 🫣||face_with_peeking_eye|captivated embarrass hide hiding peek peep scared shy stare
 🤫||shushing_face face_with_finger_covering_closed_lips|quiet shh shush
 🤔||thinking thinking_face|chin consider hmm ponder pondering wondering
-🫡||saluting_face|good luck maam ok respect salute sir troops yes
+🫡||saluting_face|ok good luck maam respect salute sir troops yes
 🤐||zipper_mouth_face|keep quiet secret shut zip
 🤨||raised_eyebrow face_with_raised_eyebrow face_with_one_eyebrow_raised|disapproval disbelief distrust emoji hmm mild skeptic skeptical skepticism surprise what
 😐||neutral_face|awkward blank deadpan expressionless fine jealous meh oh shade straight unamused unhappy unimpressed whatever
@@ -147,7 +148,7 @@ export const data: string[] = [
 💞||revolving_hearts|143 adorbs anniversary emotion heart
 💕||two_hearts|143 anniversary date dating emotion heart ily kisses love loving xoxo
 💟||heart_decoration|143 emotion hearth purple white
-❣️||heavy_heart_exclamation heavy_heart_exclamation_mark_ornament|punctuation
+❣️||heavy_heart_exclamation heavy_heart_exclamation_mark_ornament|bang punctuation
 💔||broken_heart|break crushed emotion heartbroken lonely sad
 ❤️‍🔥||heart_on_fire|burn love lust sacred
 ❤️‍🩹||mending_heart|healthier improving recovering recuperating well
@@ -164,7 +165,7 @@ export const data: string[] = [
 🩶||grey_heart|143 emotion gray ily love silver slate special
 🤍||white_heart|143
 💋||kiss|mark dating emotion heart kissing lips romance sexy
-💯||100|hundred points a agree clearly definitely faithful fleek full keep perfect point score true truth yup
+💯||100|hundred points true a agree clearly definitely faithful fleek full keep perfect point score truth yup
 💢||anger|symbol angry comic mad upset
 🫯||fight_cloud|argument brawl debate disagreement ruckus wrestle
 💥||boom collision|bomb collide comic explode
@@ -195,9 +196,9 @@ export const data: string[] = [
 ✌️|✌🏻|v|victory hand peace
 🤞|🤞🏻|crossed_fingers hand_with_index_and_middle_fingers_crossed|cross finger luck
 🫰|🫰🏻|hand_with_index_finger_and_thumb_crossed|3 expensive heart love money snap
-🤟|🤟🏻|love_you_gesture i_love_you_hand_sign|fingers ily three
+🤟|🤟🏻|love_you_gesture i_love_you_hand_sign|ily fingers three
 🤘|🤘🏻|metal the_horns sign_of_the_horns|finger hand rock on
-🤙|🤙🏻|call_me_hand|hang loose shaka
+🤙|🤙🏻|call_me_hand|shaka hang loose
 👈|👈🏻|point_left|backhand index pointing finger hand
 👉|👉🏻|point_right|backhand index pointing finger hand
 👆|👆🏻|point_up_2|backhand index pointing finger hand
@@ -207,6 +208,8 @@ export const data: string[] = [
 🫵|🫵🏻|index_pointing_at_the_viewer|finger hand poke you
 👍|👍🏻|+1 thumbsup|thumbs up good hand like thumb yes
 👎|👎🏻|-1 thumbsdown|thumbs down bad dislike good hand no nope thumb
+🫹|🫹🏻|leftwards_thumb_sign|grip left neutral point that this
+🫺|🫺🏻|rightwards_thumb_sign|grip neutral point right that this
 ✊|✊🏻|fist fist_raised|clenched hand punch solidarity
 👊|👊🏻|facepunch fist_oncoming punch|absolutely agree boom bro bruh bump clenched correct hand knuckle pound rock ttyl
 🤛|🤛🏻|fist_left left-facing_fist|leftwards
@@ -242,7 +245,7 @@ export const data: string[] = [
 👶|👶🏻|baby|babies children goo infant newborn pregnant young
 🧒|🧒🏻|child|bright eyed grandchild kid young younger
 👦|👦🏻|boy|bright eyed child grandson kid son young younger
-👧|👧🏻|girl|bright eyed child daughter granddaughter kid virgo young younger zodiac
+👧|👧🏻|girl|virgo bright eyed child daughter granddaughter kid young younger zodiac
 🧑|🧑🏻|adult|person
 👱|👱🏻|blond_haired_person person_with_blond_hair|human
 👨|👨🏻|man|adult bro
@@ -364,7 +367,7 @@ export const data: string[] = [
 👳|👳🏻|person_with_turban|wearing
 👳‍♂️|👳🏻‍♂️|man_with_turban man-wearing-turban|
 👳‍♀️|👳🏻‍♀️|woman_with_turban woman-wearing-turban|
-👲|👲🏻|man_with_gua_pi_mao|person skullcap cap chinese guapi hat
+👲|👲🏻|man_with_gua_pi_mao|person skullcap chinese cap guapi hat
 🧕|🧕🏻|woman_with_headscarf person_with_headscarf|bandana head hijab kerchief mantilla tichel
 🤵|🤵🏻|person_in_tuxedo|formal wedding
 🤵‍♂️|🤵🏻‍♂️|man_in_tuxedo|formal groom wedding
@@ -380,9 +383,9 @@ export const data: string[] = [
 👨‍🍼|👨🏻‍🍼|man_feeding_baby|dad father feed nanny newborn nursing
 🧑‍🍼|🧑🏻‍🍼|person_feeding_baby|feed nanny newborn nursing parent
 👼|👼🏻|angel|baby church face fairy fairytale fantasy tale
-🎅|🎅🏻|santa|claus celebration christmas fairy fantasy father holiday merry tale xmas
+🎅|🎅🏻|santa|claus christmas celebration fairy fantasy father holiday merry tale xmas
 🤶|🤶🏻|mrs_claus mother_christmas|celebration fairy fantasy holiday merry santa tale xmas
-🧑‍🎄|🧑🏻‍🎄|mx_claus|celebration christmas fairy fantasy holiday merry santa tale xmas
+🧑‍🎄|🧑🏻‍🎄|mx_claus|christmas celebration fairy fantasy holiday merry santa tale xmas
 🦸|🦸🏻|superhero|good hero superpower
 🦸‍♂️|🦸🏻‍♂️|superhero_man male_superhero|good hero superpower
 🦸‍♀️|🦸🏻‍♀️|superhero_woman female_superhero|good hero heroine superpower
@@ -393,13 +396,13 @@ export const data: string[] = [
 🧙‍♂️|🧙🏻‍♂️|mage_man male_mage|fantasy magic play sorcerer sorceress sorcery spell summon witch wizard
 🧙‍♀️|🧙🏻‍♀️|mage_woman female_mage|fantasy magic play sorcerer sorceress sorcery spell summon witch wizard
 🧚|🧚🏻|fairy|fairytale fantasy myth person pixie tale wings
-🧚‍♂️|🧚🏻‍♂️|fairy_man male_fairy|fairytale fantasy myth oberon person pixie puck tale wings
-🧚‍♀️|🧚🏻‍♀️|fairy_woman female_fairy|fairytale fantasy myth person pixie tale titania wings
-🧛|🧛🏻|vampire|blood dracula fangs halloween scary supernatural teeth undead
+🧚‍♂️|🧚🏻‍♂️|fairy_man male_fairy|oberon puck fairytale fantasy myth person pixie tale wings
+🧚‍♀️|🧚🏻‍♀️|fairy_woman female_fairy|titania fairytale fantasy myth person pixie tale wings
+🧛|🧛🏻|vampire|dracula blood fangs halloween scary supernatural teeth undead
 🧛‍♂️|🧛🏻‍♂️|vampire_man male_vampire|blood fangs halloween scary supernatural teeth undead
 🧛‍♀️|🧛🏻‍♀️|vampire_woman female_vampire|blood fangs halloween scary supernatural teeth undead
 🧜|🧜🏻|merperson|creature fairytale folklore ocean sea siren trident
-🧜‍♂️|🧜🏻‍♂️|merman|creature fairytale folklore neptune ocean poseidon sea siren trident triton
+🧜‍♂️|🧜🏻‍♂️|merman|neptune poseidon triton creature fairytale folklore ocean sea siren trident
 🧜‍♀️|🧜🏻‍♀️|mermaid|creature fairytale folklore merwoman ocean sea siren trident
 🧝|🧝🏻|elf|elves enchantment fantasy folklore magic magical myth
 🧝‍♂️|🧝🏻‍♂️|elf_man male_elf|elves enchantment fantasy folklore magic magical myth
@@ -581,7 +584,7 @@ export const data: string[] = [
 🐱||cat|face animal kitten kitty pet
 🐈||cat2|cat animal animals cats kitten pet
 🐈‍⬛||black_cat|animal feline halloween meow unlucky
-🦁||lion lion_face|alpha animal leo mane order rawr roar safari strong zodiac
+🦁||lion lion_face|leo alpha animal mane order rawr roar safari strong zodiac
 🐯||tiger|face animal big cat predator
 🐅||tiger2|tiger animal big cat predator zoo
 🐆||leopard|animal big cat predator zoo
@@ -594,16 +597,16 @@ export const data: string[] = [
 🦌||deer|animal
 🦬||bison|animal buffalo herd wisent
 🐮||cow|face animal farm milk moo
-🐂||ox|animal animals bull farm taurus zodiac
+🐂||ox|taurus animal animals bull farm zodiac
 🐃||water_buffalo|animal zoo
 🐄||cow2|cow animal animals farm milk moo
 🐷||pig|face animal bacon farm pork
 🐖||pig2|pig animal bacon farm pork sow
 🐗||boar|animal pig
 🐽||pig_nose|animal face farm smell snout
-🐏||ram|animal aries horns male sheep zodiac zoo
+🐏||ram|aries animal horns male sheep zodiac zoo
 🐑||sheep|ewe animal baa farm female fluffy lamb wool
-🐐||goat|animal capricorn farm milk zodiac
+🐐||goat|capricorn animal farm milk zodiac
 🐪||dromedary_camel|animal desert hump one
 🐫||camel|two hump animal bactrian desert
 🦙||llama|alpaca animal guanaco vicuna wool
@@ -658,17 +661,17 @@ export const data: string[] = [
 🐊||crocodile|animal zoo
 🐢||turtle|animal terrapin tortoise
 🦎||lizard|animal reptile
-🐍||snake|animal bearer ophiuchus serpent zodiac
+🐍||snake|ophiuchus animal bearer serpent zodiac
 🐲||dragon_face|animal fairy fairytale tale
 🐉||dragon|animal fairy fairytale knights tale
 🦕||sauropod|brachiosaurus brontosaurus dinosaur diplodocus
-🦖||t-rex|dinosaur tyrannosaurus
+🦖||t-rex|tyrannosaurus dinosaur
 🐳||whale|spouting animal beach face ocean
 🐋||whale2|whale animal beach ocean
 🐬||dolphin flipper|animal beach ocean
 🫍||orca|marine ocean whale
 🦭||seal|animal lion ocean sea
-🐟||fish|animal dinner fishes fishing pisces zodiac
+🐟||fish|pisces animal dinner fishes fishing zodiac
 🐠||tropical_fish|animal fishes
 🐡||blowfish|animal fish
 🦈||shark|animal fish
@@ -683,12 +686,13 @@ export const data: string[] = [
 🦪||oyster|diving pearl
 🐌||snail|animal escargot garden nature slug
 🦋||butterfly|insect pretty
+🫌||monarch_butterfly|caterpillar change fragile hope insect metamorphosis migration transformation
 🐛||bug|animal garden insect
 🐜||ant|animal garden insect
 🐝||bee honeybee|animal bumblebee honey insect nature spring
 🪲||beetle|animal bug insect
 🐞||lady_beetle ladybug|animal garden insect ladybird nature
-🦗||cricket|animal bug grasshopper insect orthoptera
+🦗||cricket|orthoptera animal bug grasshopper insect
 🪳||cockroach|animal insect pest roach
 🕷️||spider|animal insect
 🕸️||spider_web|
@@ -700,7 +704,7 @@ export const data: string[] = [
 💐||bouquet|anniversary birthday date flower love plant romance
 🌸||cherry_blossom|flower plant spring springtime
 💮||white_flower|
-🪷||lotus|beauty buddhism calm flower hinduism peace purity serenity
+🪷||lotus|buddhism hinduism beauty calm flower peace purity serenity
 🏵️||rosette|plant
 🌹||rose|beauty elegant flower love plant red valentine
 🥀||wilted_flower|dying
@@ -754,6 +758,7 @@ export const data: string[] = [
 🌶️||hot_pepper|
 🫑||bell_pepper|capsicum food vegetable
 🥒||cucumber|food pickle vegetable
+🫝||pickle|brine condiment cucumber ferment gherkin relish trouble
 🥬||leafy_green|bok burgers cabbage choy kale lettuce salad
 🥦||broccoli|cabbage wild
 🧄||garlic|flavoring
@@ -801,7 +806,7 @@ export const data: string[] = [
 🥫||canned_food|can
 🍱||bento|box food
 🍘||rice_cracker|food
-🍙||rice_ball|food japanese
+🍙||rice_ball|japanese food
 🍚||rice|cooked food
 🍛||curry|rice food
 🍜||ramen|steaming bowl chopsticks food noodle pho soup
@@ -812,7 +817,7 @@ export const data: string[] = [
 🍤||fried_shrimp|prawn tempura
 🍥||fish_cake|with swirl food pastry restaurant
 🥮||moon_cake|autumn festival yuebing
-🍡||dango|dessert japanese skewer stick sweet
+🍡||dango|japanese dessert skewer stick sweet
 🥟||dumpling|empanada gyoza jiaozi pierogi potsticker
 🥠||fortune_cookie|prophecy
 🥡||takeout_box|chopsticks delivery food oyster pail
@@ -901,12 +906,12 @@ export const data: string[] = [
 💒||wedding|chapel hitched nuptials romance
 🗼||tokyo_tower|
 🗽||statue_of_liberty|new ny nyc york
-⛪||church|bless chapel christian cross religion
-🕌||mosque|islam masjid muslim religion
+⛪||church|christian bless chapel cross religion
+🕌||mosque|muslim islam masjid religion
 🛕||hindu_temple|
 🕍||synagogue|jew jewish judaism religion temple
 ⛩️||shinto_shrine|religion
-🕋||kaaba|hajj islam muslim religion umrah
+🕋||kaaba|muslim hajj islam religion umrah
 ⛲||fountain|
 ⛺||tent|camping
 🌁||foggy|fog
@@ -974,6 +979,7 @@ export const data: string[] = [
 🚦||vertical_traffic_light|drove intersection signal stop stoplight
 🛑||stop_sign octagonal_sign|
 🚧||construction|barrier
+🛙||lighthouse|beacon enlightenment guidance hope light maritime navigation sea signal
 ⚓||anchor|ship tool
 🛟||ring_buoy|float life lifesaver preserver rescue safety save saver swim
 ⛵||boat sailboat|resort sailing sea yacht
@@ -995,7 +1001,7 @@ export const data: string[] = [
 🚡||aerial_tramway|cable car gondola ropeway
 🛰️||artificial_satellite|space
 🚀||rocket|launch rockets space travel
-🛸||flying_saucer|aliens extra terrestrial ufo
+🛸||flying_saucer|ufo aliens extra terrestrial
 🛎️||bellhop_bell|hotel
 🧳||luggage|bag packing roller suitcase travel
 ⌛||hourglass|done sand time timer
@@ -1073,6 +1079,7 @@ export const data: string[] = [
 ☃️||snowman_with_snow|cold man
 ⛄||snowman snowman_without_snow|cold man
 ☄️||comet|space
+🪋||meteor|apocalypse falling fireball gravity rock space star
 🔥||fire|af burn flame hot lit litaf tool
 💧||droplet|cold comic drop nature sad sweat tear water weather
 🌊||ocean|water wave nature surf surfer surfing`,
@@ -1085,8 +1092,8 @@ export const data: string[] = [
 🎈||balloon|birthday celebrate celebration
 🎉||tada|party popper awesome birthday celebrate celebration excited hooray woohoo
 🎊||confetti_ball|celebrate celebration party woohoo
-🎋||tanabata_tree|banner celebration japanese
-🎍||bamboo|pine decoration celebration japanese plant
+🎋||tanabata_tree|japanese banner celebration
+🎍||bamboo|pine decoration japanese celebration plant
 🎎||dolls|japanese celebration doll festival
 🎏||flags|carp streamer celebration
 🎐||wind_chime|bell celebration
@@ -1153,7 +1160,7 @@ export const data: string[] = [
 ♟️||chess_pawn|dupe expendable
 🃏||black_joker|card game wildcard
 🀄||mahjong|red dragon game
-🎴||flower_playing_cards|card game japanese
+🎴||flower_playing_cards|japanese card game
 🎭||performing_arts|actor actress art entertainment mask theater theatre thespian
 🖼️||framed_picture frame_with_picture|art museum painting
 🎨||art|artist palette artsy arty colorful creative entertainment museum painter painting
@@ -1323,6 +1330,7 @@ export const data: string[] = [
 🖌️||paintbrush lower_left_paintbrush|painting
 🖍️||crayon lower_left_crayon|
 📝||memo pencil|communication media notes
+🪌||eraser|correction delete drawing erase error mistake remove rub undo writing
 💼||briefcase|office
 📁||file_folder|
 📂||open_file_folder|
@@ -1352,6 +1360,7 @@ export const data: string[] = [
 🔐||closed_lock_with_key|locked bike secure
 🔑||key|keys lock major password unlock
 🗝️||old_key|clue lock
+🪍||net_with_handle|catch collect mesh trap
 🔨||hammer|home improvement repairs tool
 🪓||axe|ax chop hatchet split wood
 ⛏️||pick|hammer mining tool
@@ -1361,7 +1370,7 @@ export const data: string[] = [
 ⚔️||crossed_swords|weapon
 💣||bomb|boom comic dangerous explosion hot
 🪃||boomerang|rebound repercussion weapon
-🏹||bow_and_arrow|archer archery sagittarius tool weapon zodiac
+🏹||bow_and_arrow|sagittarius archer archery tool weapon zodiac
 🛡️||shield|weapon
 🪚||carpentry_saw|carpenter cut lumber tool trim
 🔧||wrench|home improvement spanner tool
@@ -1369,7 +1378,7 @@ export const data: string[] = [
 🔩||nut_and_bolt|home improvement tool
 ⚙️||gear|cog cogwheel tool
 🗜️||clamp compression|compress tool vice
-⚖️||balance_scale scales|justice libra tool weight zodiac
+⚖️||balance_scale scales|libra justice tool weight zodiac
 🦯||probing_cane|white accessibility blind
 🔗||link|links
 ⛓️‍💥||broken_chain|break breaking cuffs freedom
@@ -1423,17 +1432,17 @@ export const data: string[] = [
 🪦||headstone|cemetery dead grave graveyard memorial rip tomb tombstone
 ⚱️||funeral_urn|ashes death
 🧿||nazar_amulet|bead blue charm evil eye talisman
-🪬||hamsa|amulet fatima fortune guide hand mary miriam palm protect protection
+🪬||hamsa|fatima mary miriam amulet fortune guide hand palm protect protection
 🗿||moyai|moai face statue stoneface travel
 🪧||placard|card demonstration notice picket plaque protest sign
-🪪||identification_card|credentials document id license security`,
+🪪||identification_card|id credentials document license security`,
 `🏧||atm|sign automated bank cash money teller
 🚮||put_litter_in_its_place|bin sign litterbin
 🚰||potable_water|drinking
 ♿||wheelchair|symbol access handicap
-🚹||mens|room bathroom lavatory man restroom toilet wc
-🚺||womens|room bathroom lavatory restroom toilet wc woman
-🚻||restroom|bathroom lavatory toilet wc
+🚹||mens|room wc bathroom lavatory man restroom toilet
+🚺||womens|room wc bathroom lavatory restroom toilet woman
+🚻||restroom|wc bathroom lavatory toilet
 🚼||baby_symbol|changing
 🚾||wc|water closet bathroom lavatory restroom toilet
 🛂||passport_control|
@@ -1480,13 +1489,13 @@ export const data: string[] = [
 ✡️||star_of_david|jew jewish judaism religion
 ☸️||wheel_of_dharma|buddhist religion
 ☯️||yin_yang|difficult lives religion tao taoist total yinyang
-✝️||latin_cross|christ christian religion
+✝️||latin_cross|christian christ religion
 ☦️||orthodox_cross|christian religion
-☪️||star_and_crescent|islam muslim ramadan religion
+☪️||star_and_crescent|muslim islam ramadan religion
 ☮️||peace_symbol|healing peaceful
 🕎||menorah menorah_with_nine_branches|candelabrum candlestick hanukkah jewish judaism religion
 🔯||six_pointed_star|dotted fortune jewish judaism
-🪯||khanda|deg fateh khalsa religion sikh sikhism tegh
+🪯||khanda|deg fateh khalsa sikh sikhism tegh religion
 ♈||aries|horoscope ram zodiac
 ♉||taurus|bull horoscope ox zodiac
 ♊||gemini|horoscope twins zodiac
@@ -1538,8 +1547,8 @@ export const data: string[] = [
 ⁉️||interrobang|exclamation question mark punctuation
 ❓||question|red mark punctuation
 ❔||grey_question|white mark outlined punctuation
-❕||grey_exclamation|white mark outlined punctuation
-❗||exclamation heavy_exclamation_mark|red punctuation
+❕||grey_exclamation|white mark bang outlined punctuation
+❗||exclamation heavy_exclamation_mark|red bang punctuation
 〰️||wavy_dash|punctuation
 💱||currency_exchange|bank money
 💲||heavy_dollar_sign|billion cash charge currency million money pay
@@ -1653,12 +1662,12 @@ export const data: string[] = [
 🔲||black_square_button|geometric`,
 `🏁||checkered_flag|chequered finish flags game race racing sport win
 🚩||triangular_flag_on_post|construction golf
-🎌||crossed_flags|celebration cross japanese
+🎌||crossed_flags|japanese celebration cross
 🏴||black_flag waving_black_flag|
 🏳️||white_flag waving_white_flag|
 🏳️‍🌈||rainbow_flag rainbow-flag|bisexual gay genderqueer glbt glbtq lesbian lgbt lgbtq lgbtqia pride queer trans transgender
 🏳️‍⚧️||transgender_flag|blue light pink white
-🏴‍☠️||pirate_flag|jolly plunder roger treasure
+🏴‍☠️||pirate_flag|jolly roger plunder treasure
 🇦🇨||ascension_island flag-ac|
 🇦🇩||andorra flag-ad|
 🇦🇪||united_arab_emirates flag-ae|
@@ -1760,7 +1769,7 @@ export const data: string[] = [
 🇬🇼||guinea_bissau flag-gw|
 🇬🇾||guyana flag-gy|
 🇭🇰||hong_kong flag-hk|sar china
-🇭🇲||heard_mcdonald_islands flag-hm|
+🇭🇲||heard_mcdonald_islands flag-hm|island
 🇭🇳||honduras flag-hn|
 🇭🇷||croatia flag-hr|
 🇭🇹||haiti flag-ht|
@@ -1864,7 +1873,7 @@ export const data: string[] = [
 🇸🇩||sudan flag-sd|
 🇸🇪||sweden flag-se|
 🇸🇬||singapore flag-sg|
-🇸🇭||st_helena flag-sh|
+🇸🇭||st_helena flag-sh|ascension tristan da cunha
 🇸🇮||slovenia flag-si|
 🇸🇯||svalbard_jan_mayen flag-sj|
 🇸🇰||slovakia flag-sk|
@@ -1882,7 +1891,7 @@ export const data: string[] = [
 🇹🇦||tristan_da_cunha flag-ta|
 🇹🇨||turks_caicos_islands flag-tc|
 🇹🇩||chad flag-td|
-🇹🇫||french_southern_territories flag-tf|
+🇹🇫||french_southern_territories flag-tf|and antarctic lands
 🇹🇬||togo flag-tg|
 🇹🇭||thailand flag-th|
 🇹🇯||tajikistan flag-tj|

@@ -75,7 +75,12 @@ class ChatTokenizer extends Tokenizer {
 
   list(src: string) {
     const lines = /^ {0,3}(?:[-+*]|\d{1,3}[.)])[ \t]+\S.*(?:\n+(?:(?:[-+*]|\d{1,3}[.)])[ \t]|[ \t]).*)*/.exec(src)?.[0];
-    return lines ? this.#nest(lines.length, () => super.list(lines)) : undefined;
+    if (!lines) return;
+
+    // In Markdown, only a list that begins with 1 can follow a line of text.
+    const { state } = this.lexer;
+    if (state.lastToken?.type === "paragraph") state.lastToken = undefined;
+    return this.#nest(lines.length, () => super.list(lines));
   }
 
   // A numbered list continues after a line of text.

@@ -1,4 +1,4 @@
-import{A as c,B as s,D as v,M as d,T as r,_ as x,da as j,ea as h,kb as z,z as k}from"./chunk-JIEVSEFS.js";var q=[`\u{1F600}||grinning|face cheerful cheery grin happy laugh nice smile smiling teeth
+import{A as c,B as s,D as v,M as d,T as r,_ as x,da as j,ea as h,kb as z,z as k}from"./chunk-SLZKJIWF.js";var q=[`\u{1F600}||grinning|face cheerful cheery grin happy laugh nice smile smiling teeth
 \u{1F603}||smiley|grinning face with big eyes awesome grin happy mouth open smile smiling teeth yay
 \u{1F604}||smile|grinning face with smiling eyes eye grin happy laugh lol mouth open
 \u{1F601}||grin|beaming face with smiling eyes eye grinning happy nice smile teeth
@@ -9,6 +9,7 @@ import{A as c,B as s,D as v,M as d,T as r,_ as x,da as j,ea as h,kb as z,z as k}
 \u{1F642}||slightly_smiling_face|happy smile
 \u{1F643}||upside_down_face|hehe smile
 \u{1FAE0}||melting_face|disappear dissolve embarrassed haha heat hot liquid lol melt sarcasm sarcastic
+\u{1FAEB}||cracking_face|breaking crumbling masking resilience reveal tension transformation
 \u{1F609}||wink|winking face flirt heartbreaker sexy slide tease winks
 \u{1F60A}||blush|smiling face with eyes eye glad satisfied smile
 \u{1F607}||innocent|smiling face with halo angel angelic angels blessed fairy fairytale fantasy happy peaceful smile spirit tale
@@ -33,7 +34,7 @@ import{A as c,B as s,D as v,M as d,T as r,_ as x,da as j,ea as h,kb as z,z as k}
 \u{1FAE3}||face_with_peeking_eye|captivated embarrass hide hiding peek peep scared shy stare
 \u{1F92B}||shushing_face face_with_finger_covering_closed_lips|quiet shh shush
 \u{1F914}||thinking thinking_face|chin consider hmm ponder pondering wondering
-\u{1FAE1}||saluting_face|good luck maam ok respect salute sir troops yes
+\u{1FAE1}||saluting_face|ok good luck maam respect salute sir troops yes
 \u{1F910}||zipper_mouth_face|keep quiet secret shut zip
 \u{1F928}||raised_eyebrow face_with_raised_eyebrow face_with_one_eyebrow_raised|disapproval disbelief distrust emoji hmm mild skeptic skeptical skepticism surprise what
 \u{1F610}||neutral_face|awkward blank deadpan expressionless fine jealous meh oh shade straight unamused unhappy unimpressed whatever
@@ -138,7 +139,7 @@ import{A as c,B as s,D as v,M as d,T as r,_ as x,da as j,ea as h,kb as z,z as k}
 \u{1F49E}||revolving_hearts|143 adorbs anniversary emotion heart
 \u{1F495}||two_hearts|143 anniversary date dating emotion heart ily kisses love loving xoxo
 \u{1F49F}||heart_decoration|143 emotion hearth purple white
-\u2763\uFE0F||heavy_heart_exclamation heavy_heart_exclamation_mark_ornament|punctuation
+\u2763\uFE0F||heavy_heart_exclamation heavy_heart_exclamation_mark_ornament|bang punctuation
 \u{1F494}||broken_heart|break crushed emotion heartbroken lonely sad
 \u2764\uFE0F\u200D\u{1F525}||heart_on_fire|burn love lust sacred
 \u2764\uFE0F\u200D\u{1FA79}||mending_heart|healthier improving recovering recuperating well
@@ -155,7 +156,7 @@ import{A as c,B as s,D as v,M as d,T as r,_ as x,da as j,ea as h,kb as z,z as k}
 \u{1FA76}||grey_heart|143 emotion gray ily love silver slate special
 \u{1F90D}||white_heart|143
 \u{1F48B}||kiss|mark dating emotion heart kissing lips romance sexy
-\u{1F4AF}||100|hundred points a agree clearly definitely faithful fleek full keep perfect point score true truth yup
+\u{1F4AF}||100|hundred points true a agree clearly definitely faithful fleek full keep perfect point score truth yup
 \u{1F4A2}||anger|symbol angry comic mad upset
 \u{1FAEF}||fight_cloud|argument brawl debate disagreement ruckus wrestle
 \u{1F4A5}||boom collision|bomb collide comic explode
@@ -185,9 +186,9 @@ import{A as c,B as s,D as v,M as d,T as r,_ as x,da as j,ea as h,kb as z,z as k}
 \u270C\uFE0F|\u270C\u{1F3FB}|v|victory hand peace
 \u{1F91E}|\u{1F91E}\u{1F3FB}|crossed_fingers hand_with_index_and_middle_fingers_crossed|cross finger luck
 \u{1FAF0}|\u{1FAF0}\u{1F3FB}|hand_with_index_finger_and_thumb_crossed|3 expensive heart love money snap
-\u{1F91F}|\u{1F91F}\u{1F3FB}|love_you_gesture i_love_you_hand_sign|fingers ily three
+\u{1F91F}|\u{1F91F}\u{1F3FB}|love_you_gesture i_love_you_hand_sign|ily fingers three
 \u{1F918}|\u{1F918}\u{1F3FB}|metal the_horns sign_of_the_horns|finger hand rock on
-\u{1F919}|\u{1F919}\u{1F3FB}|call_me_hand|hang loose shaka
+\u{1F919}|\u{1F919}\u{1F3FB}|call_me_hand|shaka hang loose
 \u{1F448}|\u{1F448}\u{1F3FB}|point_left|backhand index pointing finger hand
 \u{1F449}|\u{1F449}\u{1F3FB}|point_right|backhand index pointing finger hand
 \u{1F446}|\u{1F446}\u{1F3FB}|point_up_2|backhand index pointing finger hand
@@ -197,6 +198,8 @@ import{A as c,B as s,D as v,M as d,T as r,_ as x,da as j,ea as h,kb as z,z as k}
 \u{1FAF5}|\u{1FAF5}\u{1F3FB}|index_pointing_at_the_viewer|finger hand poke you
 \u{1F44D}|\u{1F44D}\u{1F3FB}|+1 thumbsup|thumbs up good hand like thumb yes
 \u{1F44E}|\u{1F44E}\u{1F3FB}|-1 thumbsdown|thumbs down bad dislike good hand no nope thumb
+\u{1FAF9}|\u{1FAF9}\u{1F3FB}|leftwards_thumb_sign|grip left neutral point that this
+\u{1FAFA}|\u{1FAFA}\u{1F3FB}|rightwards_thumb_sign|grip neutral point right that this
 \u270A|\u270A\u{1F3FB}|fist fist_raised|clenched hand punch solidarity
 \u{1F44A}|\u{1F44A}\u{1F3FB}|facepunch fist_oncoming punch|absolutely agree boom bro bruh bump clenched correct hand knuckle pound rock ttyl
 \u{1F91B}|\u{1F91B}\u{1F3FB}|fist_left left-facing_fist|leftwards
@@ -232,7 +235,7 @@ import{A as c,B as s,D as v,M as d,T as r,_ as x,da as j,ea as h,kb as z,z as k}
 \u{1F476}|\u{1F476}\u{1F3FB}|baby|babies children goo infant newborn pregnant young
 \u{1F9D2}|\u{1F9D2}\u{1F3FB}|child|bright eyed grandchild kid young younger
 \u{1F466}|\u{1F466}\u{1F3FB}|boy|bright eyed child grandson kid son young younger
-\u{1F467}|\u{1F467}\u{1F3FB}|girl|bright eyed child daughter granddaughter kid virgo young younger zodiac
+\u{1F467}|\u{1F467}\u{1F3FB}|girl|virgo bright eyed child daughter granddaughter kid young younger zodiac
 \u{1F9D1}|\u{1F9D1}\u{1F3FB}|adult|person
 \u{1F471}|\u{1F471}\u{1F3FB}|blond_haired_person person_with_blond_hair|human
 \u{1F468}|\u{1F468}\u{1F3FB}|man|adult bro
@@ -354,7 +357,7 @@ import{A as c,B as s,D as v,M as d,T as r,_ as x,da as j,ea as h,kb as z,z as k}
 \u{1F473}|\u{1F473}\u{1F3FB}|person_with_turban|wearing
 \u{1F473}\u200D\u2642\uFE0F|\u{1F473}\u{1F3FB}\u200D\u2642\uFE0F|man_with_turban man-wearing-turban|
 \u{1F473}\u200D\u2640\uFE0F|\u{1F473}\u{1F3FB}\u200D\u2640\uFE0F|woman_with_turban woman-wearing-turban|
-\u{1F472}|\u{1F472}\u{1F3FB}|man_with_gua_pi_mao|person skullcap cap chinese guapi hat
+\u{1F472}|\u{1F472}\u{1F3FB}|man_with_gua_pi_mao|person skullcap chinese cap guapi hat
 \u{1F9D5}|\u{1F9D5}\u{1F3FB}|woman_with_headscarf person_with_headscarf|bandana head hijab kerchief mantilla tichel
 \u{1F935}|\u{1F935}\u{1F3FB}|person_in_tuxedo|formal wedding
 \u{1F935}\u200D\u2642\uFE0F|\u{1F935}\u{1F3FB}\u200D\u2642\uFE0F|man_in_tuxedo|formal groom wedding
@@ -370,9 +373,9 @@ import{A as c,B as s,D as v,M as d,T as r,_ as x,da as j,ea as h,kb as z,z as k}
 \u{1F468}\u200D\u{1F37C}|\u{1F468}\u{1F3FB}\u200D\u{1F37C}|man_feeding_baby|dad father feed nanny newborn nursing
 \u{1F9D1}\u200D\u{1F37C}|\u{1F9D1}\u{1F3FB}\u200D\u{1F37C}|person_feeding_baby|feed nanny newborn nursing parent
 \u{1F47C}|\u{1F47C}\u{1F3FB}|angel|baby church face fairy fairytale fantasy tale
-\u{1F385}|\u{1F385}\u{1F3FB}|santa|claus celebration christmas fairy fantasy father holiday merry tale xmas
+\u{1F385}|\u{1F385}\u{1F3FB}|santa|claus christmas celebration fairy fantasy father holiday merry tale xmas
 \u{1F936}|\u{1F936}\u{1F3FB}|mrs_claus mother_christmas|celebration fairy fantasy holiday merry santa tale xmas
-\u{1F9D1}\u200D\u{1F384}|\u{1F9D1}\u{1F3FB}\u200D\u{1F384}|mx_claus|celebration christmas fairy fantasy holiday merry santa tale xmas
+\u{1F9D1}\u200D\u{1F384}|\u{1F9D1}\u{1F3FB}\u200D\u{1F384}|mx_claus|christmas celebration fairy fantasy holiday merry santa tale xmas
 \u{1F9B8}|\u{1F9B8}\u{1F3FB}|superhero|good hero superpower
 \u{1F9B8}\u200D\u2642\uFE0F|\u{1F9B8}\u{1F3FB}\u200D\u2642\uFE0F|superhero_man male_superhero|good hero superpower
 \u{1F9B8}\u200D\u2640\uFE0F|\u{1F9B8}\u{1F3FB}\u200D\u2640\uFE0F|superhero_woman female_superhero|good hero heroine superpower
@@ -383,13 +386,13 @@ import{A as c,B as s,D as v,M as d,T as r,_ as x,da as j,ea as h,kb as z,z as k}
 \u{1F9D9}\u200D\u2642\uFE0F|\u{1F9D9}\u{1F3FB}\u200D\u2642\uFE0F|mage_man male_mage|fantasy magic play sorcerer sorceress sorcery spell summon witch wizard
 \u{1F9D9}\u200D\u2640\uFE0F|\u{1F9D9}\u{1F3FB}\u200D\u2640\uFE0F|mage_woman female_mage|fantasy magic play sorcerer sorceress sorcery spell summon witch wizard
 \u{1F9DA}|\u{1F9DA}\u{1F3FB}|fairy|fairytale fantasy myth person pixie tale wings
-\u{1F9DA}\u200D\u2642\uFE0F|\u{1F9DA}\u{1F3FB}\u200D\u2642\uFE0F|fairy_man male_fairy|fairytale fantasy myth oberon person pixie puck tale wings
-\u{1F9DA}\u200D\u2640\uFE0F|\u{1F9DA}\u{1F3FB}\u200D\u2640\uFE0F|fairy_woman female_fairy|fairytale fantasy myth person pixie tale titania wings
-\u{1F9DB}|\u{1F9DB}\u{1F3FB}|vampire|blood dracula fangs halloween scary supernatural teeth undead
+\u{1F9DA}\u200D\u2642\uFE0F|\u{1F9DA}\u{1F3FB}\u200D\u2642\uFE0F|fairy_man male_fairy|oberon puck fairytale fantasy myth person pixie tale wings
+\u{1F9DA}\u200D\u2640\uFE0F|\u{1F9DA}\u{1F3FB}\u200D\u2640\uFE0F|fairy_woman female_fairy|titania fairytale fantasy myth person pixie tale wings
+\u{1F9DB}|\u{1F9DB}\u{1F3FB}|vampire|dracula blood fangs halloween scary supernatural teeth undead
 \u{1F9DB}\u200D\u2642\uFE0F|\u{1F9DB}\u{1F3FB}\u200D\u2642\uFE0F|vampire_man male_vampire|blood fangs halloween scary supernatural teeth undead
 \u{1F9DB}\u200D\u2640\uFE0F|\u{1F9DB}\u{1F3FB}\u200D\u2640\uFE0F|vampire_woman female_vampire|blood fangs halloween scary supernatural teeth undead
 \u{1F9DC}|\u{1F9DC}\u{1F3FB}|merperson|creature fairytale folklore ocean sea siren trident
-\u{1F9DC}\u200D\u2642\uFE0F|\u{1F9DC}\u{1F3FB}\u200D\u2642\uFE0F|merman|creature fairytale folklore neptune ocean poseidon sea siren trident triton
+\u{1F9DC}\u200D\u2642\uFE0F|\u{1F9DC}\u{1F3FB}\u200D\u2642\uFE0F|merman|neptune poseidon triton creature fairytale folklore ocean sea siren trident
 \u{1F9DC}\u200D\u2640\uFE0F|\u{1F9DC}\u{1F3FB}\u200D\u2640\uFE0F|mermaid|creature fairytale folklore merwoman ocean sea siren trident
 \u{1F9DD}|\u{1F9DD}\u{1F3FB}|elf|elves enchantment fantasy folklore magic magical myth
 \u{1F9DD}\u200D\u2642\uFE0F|\u{1F9DD}\u{1F3FB}\u200D\u2642\uFE0F|elf_man male_elf|elves enchantment fantasy folklore magic magical myth
@@ -570,7 +573,7 @@ import{A as c,B as s,D as v,M as d,T as r,_ as x,da as j,ea as h,kb as z,z as k}
 \u{1F431}||cat|face animal kitten kitty pet
 \u{1F408}||cat2|cat animal animals cats kitten pet
 \u{1F408}\u200D\u2B1B||black_cat|animal feline halloween meow unlucky
-\u{1F981}||lion lion_face|alpha animal leo mane order rawr roar safari strong zodiac
+\u{1F981}||lion lion_face|leo alpha animal mane order rawr roar safari strong zodiac
 \u{1F42F}||tiger|face animal big cat predator
 \u{1F405}||tiger2|tiger animal big cat predator zoo
 \u{1F406}||leopard|animal big cat predator zoo
@@ -583,16 +586,16 @@ import{A as c,B as s,D as v,M as d,T as r,_ as x,da as j,ea as h,kb as z,z as k}
 \u{1F98C}||deer|animal
 \u{1F9AC}||bison|animal buffalo herd wisent
 \u{1F42E}||cow|face animal farm milk moo
-\u{1F402}||ox|animal animals bull farm taurus zodiac
+\u{1F402}||ox|taurus animal animals bull farm zodiac
 \u{1F403}||water_buffalo|animal zoo
 \u{1F404}||cow2|cow animal animals farm milk moo
 \u{1F437}||pig|face animal bacon farm pork
 \u{1F416}||pig2|pig animal bacon farm pork sow
 \u{1F417}||boar|animal pig
 \u{1F43D}||pig_nose|animal face farm smell snout
-\u{1F40F}||ram|animal aries horns male sheep zodiac zoo
+\u{1F40F}||ram|aries animal horns male sheep zodiac zoo
 \u{1F411}||sheep|ewe animal baa farm female fluffy lamb wool
-\u{1F410}||goat|animal capricorn farm milk zodiac
+\u{1F410}||goat|capricorn animal farm milk zodiac
 \u{1F42A}||dromedary_camel|animal desert hump one
 \u{1F42B}||camel|two hump animal bactrian desert
 \u{1F999}||llama|alpaca animal guanaco vicuna wool
@@ -647,17 +650,17 @@ import{A as c,B as s,D as v,M as d,T as r,_ as x,da as j,ea as h,kb as z,z as k}
 \u{1F40A}||crocodile|animal zoo
 \u{1F422}||turtle|animal terrapin tortoise
 \u{1F98E}||lizard|animal reptile
-\u{1F40D}||snake|animal bearer ophiuchus serpent zodiac
+\u{1F40D}||snake|ophiuchus animal bearer serpent zodiac
 \u{1F432}||dragon_face|animal fairy fairytale tale
 \u{1F409}||dragon|animal fairy fairytale knights tale
 \u{1F995}||sauropod|brachiosaurus brontosaurus dinosaur diplodocus
-\u{1F996}||t-rex|dinosaur tyrannosaurus
+\u{1F996}||t-rex|tyrannosaurus dinosaur
 \u{1F433}||whale|spouting animal beach face ocean
 \u{1F40B}||whale2|whale animal beach ocean
 \u{1F42C}||dolphin flipper|animal beach ocean
 \u{1FACD}||orca|marine ocean whale
 \u{1F9AD}||seal|animal lion ocean sea
-\u{1F41F}||fish|animal dinner fishes fishing pisces zodiac
+\u{1F41F}||fish|pisces animal dinner fishes fishing zodiac
 \u{1F420}||tropical_fish|animal fishes
 \u{1F421}||blowfish|animal fish
 \u{1F988}||shark|animal fish
@@ -672,12 +675,13 @@ import{A as c,B as s,D as v,M as d,T as r,_ as x,da as j,ea as h,kb as z,z as k}
 \u{1F9AA}||oyster|diving pearl
 \u{1F40C}||snail|animal escargot garden nature slug
 \u{1F98B}||butterfly|insect pretty
+\u{1FACC}||monarch_butterfly|caterpillar change fragile hope insect metamorphosis migration transformation
 \u{1F41B}||bug|animal garden insect
 \u{1F41C}||ant|animal garden insect
 \u{1F41D}||bee honeybee|animal bumblebee honey insect nature spring
 \u{1FAB2}||beetle|animal bug insect
 \u{1F41E}||lady_beetle ladybug|animal garden insect ladybird nature
-\u{1F997}||cricket|animal bug grasshopper insect orthoptera
+\u{1F997}||cricket|orthoptera animal bug grasshopper insect
 \u{1FAB3}||cockroach|animal insect pest roach
 \u{1F577}\uFE0F||spider|animal insect
 \u{1F578}\uFE0F||spider_web|
@@ -689,7 +693,7 @@ import{A as c,B as s,D as v,M as d,T as r,_ as x,da as j,ea as h,kb as z,z as k}
 \u{1F490}||bouquet|anniversary birthday date flower love plant romance
 \u{1F338}||cherry_blossom|flower plant spring springtime
 \u{1F4AE}||white_flower|
-\u{1FAB7}||lotus|beauty buddhism calm flower hinduism peace purity serenity
+\u{1FAB7}||lotus|buddhism hinduism beauty calm flower peace purity serenity
 \u{1F3F5}\uFE0F||rosette|plant
 \u{1F339}||rose|beauty elegant flower love plant red valentine
 \u{1F940}||wilted_flower|dying
@@ -742,6 +746,7 @@ import{A as c,B as s,D as v,M as d,T as r,_ as x,da as j,ea as h,kb as z,z as k}
 \u{1F336}\uFE0F||hot_pepper|
 \u{1FAD1}||bell_pepper|capsicum food vegetable
 \u{1F952}||cucumber|food pickle vegetable
+\u{1FADD}||pickle|brine condiment cucumber ferment gherkin relish trouble
 \u{1F96C}||leafy_green|bok burgers cabbage choy kale lettuce salad
 \u{1F966}||broccoli|cabbage wild
 \u{1F9C4}||garlic|flavoring
@@ -789,7 +794,7 @@ import{A as c,B as s,D as v,M as d,T as r,_ as x,da as j,ea as h,kb as z,z as k}
 \u{1F96B}||canned_food|can
 \u{1F371}||bento|box food
 \u{1F358}||rice_cracker|food
-\u{1F359}||rice_ball|food japanese
+\u{1F359}||rice_ball|japanese food
 \u{1F35A}||rice|cooked food
 \u{1F35B}||curry|rice food
 \u{1F35C}||ramen|steaming bowl chopsticks food noodle pho soup
@@ -800,7 +805,7 @@ import{A as c,B as s,D as v,M as d,T as r,_ as x,da as j,ea as h,kb as z,z as k}
 \u{1F364}||fried_shrimp|prawn tempura
 \u{1F365}||fish_cake|with swirl food pastry restaurant
 \u{1F96E}||moon_cake|autumn festival yuebing
-\u{1F361}||dango|dessert japanese skewer stick sweet
+\u{1F361}||dango|japanese dessert skewer stick sweet
 \u{1F95F}||dumpling|empanada gyoza jiaozi pierogi potsticker
 \u{1F960}||fortune_cookie|prophecy
 \u{1F961}||takeout_box|chopsticks delivery food oyster pail
@@ -888,12 +893,12 @@ import{A as c,B as s,D as v,M as d,T as r,_ as x,da as j,ea as h,kb as z,z as k}
 \u{1F492}||wedding|chapel hitched nuptials romance
 \u{1F5FC}||tokyo_tower|
 \u{1F5FD}||statue_of_liberty|new ny nyc york
-\u26EA||church|bless chapel christian cross religion
-\u{1F54C}||mosque|islam masjid muslim religion
+\u26EA||church|christian bless chapel cross religion
+\u{1F54C}||mosque|muslim islam masjid religion
 \u{1F6D5}||hindu_temple|
 \u{1F54D}||synagogue|jew jewish judaism religion temple
 \u26E9\uFE0F||shinto_shrine|religion
-\u{1F54B}||kaaba|hajj islam muslim religion umrah
+\u{1F54B}||kaaba|muslim hajj islam religion umrah
 \u26F2||fountain|
 \u26FA||tent|camping
 \u{1F301}||foggy|fog
@@ -961,6 +966,7 @@ import{A as c,B as s,D as v,M as d,T as r,_ as x,da as j,ea as h,kb as z,z as k}
 \u{1F6A6}||vertical_traffic_light|drove intersection signal stop stoplight
 \u{1F6D1}||stop_sign octagonal_sign|
 \u{1F6A7}||construction|barrier
+\u{1F6D9}||lighthouse|beacon enlightenment guidance hope light maritime navigation sea signal
 \u2693||anchor|ship tool
 \u{1F6DF}||ring_buoy|float life lifesaver preserver rescue safety save saver swim
 \u26F5||boat sailboat|resort sailing sea yacht
@@ -982,7 +988,7 @@ import{A as c,B as s,D as v,M as d,T as r,_ as x,da as j,ea as h,kb as z,z as k}
 \u{1F6A1}||aerial_tramway|cable car gondola ropeway
 \u{1F6F0}\uFE0F||artificial_satellite|space
 \u{1F680}||rocket|launch rockets space travel
-\u{1F6F8}||flying_saucer|aliens extra terrestrial ufo
+\u{1F6F8}||flying_saucer|ufo aliens extra terrestrial
 \u{1F6CE}\uFE0F||bellhop_bell|hotel
 \u{1F9F3}||luggage|bag packing roller suitcase travel
 \u231B||hourglass|done sand time timer
@@ -1060,6 +1066,7 @@ import{A as c,B as s,D as v,M as d,T as r,_ as x,da as j,ea as h,kb as z,z as k}
 \u2603\uFE0F||snowman_with_snow|cold man
 \u26C4||snowman snowman_without_snow|cold man
 \u2604\uFE0F||comet|space
+\u{1FA8B}||meteor|apocalypse falling fireball gravity rock space star
 \u{1F525}||fire|af burn flame hot lit litaf tool
 \u{1F4A7}||droplet|cold comic drop nature sad sweat tear water weather
 \u{1F30A}||ocean|water wave nature surf surfer surfing`,`\u{1F383}||jack_o_lantern|celebration halloween pumpkin
@@ -1071,8 +1078,8 @@ import{A as c,B as s,D as v,M as d,T as r,_ as x,da as j,ea as h,kb as z,z as k}
 \u{1F388}||balloon|birthday celebrate celebration
 \u{1F389}||tada|party popper awesome birthday celebrate celebration excited hooray woohoo
 \u{1F38A}||confetti_ball|celebrate celebration party woohoo
-\u{1F38B}||tanabata_tree|banner celebration japanese
-\u{1F38D}||bamboo|pine decoration celebration japanese plant
+\u{1F38B}||tanabata_tree|japanese banner celebration
+\u{1F38D}||bamboo|pine decoration japanese celebration plant
 \u{1F38E}||dolls|japanese celebration doll festival
 \u{1F38F}||flags|carp streamer celebration
 \u{1F390}||wind_chime|bell celebration
@@ -1139,7 +1146,7 @@ import{A as c,B as s,D as v,M as d,T as r,_ as x,da as j,ea as h,kb as z,z as k}
 \u265F\uFE0F||chess_pawn|dupe expendable
 \u{1F0CF}||black_joker|card game wildcard
 \u{1F004}||mahjong|red dragon game
-\u{1F3B4}||flower_playing_cards|card game japanese
+\u{1F3B4}||flower_playing_cards|japanese card game
 \u{1F3AD}||performing_arts|actor actress art entertainment mask theater theatre thespian
 \u{1F5BC}\uFE0F||framed_picture frame_with_picture|art museum painting
 \u{1F3A8}||art|artist palette artsy arty colorful creative entertainment museum painter painting
@@ -1308,6 +1315,7 @@ import{A as c,B as s,D as v,M as d,T as r,_ as x,da as j,ea as h,kb as z,z as k}
 \u{1F58C}\uFE0F||paintbrush lower_left_paintbrush|painting
 \u{1F58D}\uFE0F||crayon lower_left_crayon|
 \u{1F4DD}||memo pencil|communication media notes
+\u{1FA8C}||eraser|correction delete drawing erase error mistake remove rub undo writing
 \u{1F4BC}||briefcase|office
 \u{1F4C1}||file_folder|
 \u{1F4C2}||open_file_folder|
@@ -1337,6 +1345,7 @@ import{A as c,B as s,D as v,M as d,T as r,_ as x,da as j,ea as h,kb as z,z as k}
 \u{1F510}||closed_lock_with_key|locked bike secure
 \u{1F511}||key|keys lock major password unlock
 \u{1F5DD}\uFE0F||old_key|clue lock
+\u{1FA8D}||net_with_handle|catch collect mesh trap
 \u{1F528}||hammer|home improvement repairs tool
 \u{1FA93}||axe|ax chop hatchet split wood
 \u26CF\uFE0F||pick|hammer mining tool
@@ -1346,7 +1355,7 @@ import{A as c,B as s,D as v,M as d,T as r,_ as x,da as j,ea as h,kb as z,z as k}
 \u2694\uFE0F||crossed_swords|weapon
 \u{1F4A3}||bomb|boom comic dangerous explosion hot
 \u{1FA83}||boomerang|rebound repercussion weapon
-\u{1F3F9}||bow_and_arrow|archer archery sagittarius tool weapon zodiac
+\u{1F3F9}||bow_and_arrow|sagittarius archer archery tool weapon zodiac
 \u{1F6E1}\uFE0F||shield|weapon
 \u{1FA9A}||carpentry_saw|carpenter cut lumber tool trim
 \u{1F527}||wrench|home improvement spanner tool
@@ -1354,7 +1363,7 @@ import{A as c,B as s,D as v,M as d,T as r,_ as x,da as j,ea as h,kb as z,z as k}
 \u{1F529}||nut_and_bolt|home improvement tool
 \u2699\uFE0F||gear|cog cogwheel tool
 \u{1F5DC}\uFE0F||clamp compression|compress tool vice
-\u2696\uFE0F||balance_scale scales|justice libra tool weight zodiac
+\u2696\uFE0F||balance_scale scales|libra justice tool weight zodiac
 \u{1F9AF}||probing_cane|white accessibility blind
 \u{1F517}||link|links
 \u26D3\uFE0F\u200D\u{1F4A5}||broken_chain|break breaking cuffs freedom
@@ -1408,16 +1417,16 @@ import{A as c,B as s,D as v,M as d,T as r,_ as x,da as j,ea as h,kb as z,z as k}
 \u{1FAA6}||headstone|cemetery dead grave graveyard memorial rip tomb tombstone
 \u26B1\uFE0F||funeral_urn|ashes death
 \u{1F9FF}||nazar_amulet|bead blue charm evil eye talisman
-\u{1FAAC}||hamsa|amulet fatima fortune guide hand mary miriam palm protect protection
+\u{1FAAC}||hamsa|fatima mary miriam amulet fortune guide hand palm protect protection
 \u{1F5FF}||moyai|moai face statue stoneface travel
 \u{1FAA7}||placard|card demonstration notice picket plaque protest sign
-\u{1FAAA}||identification_card|credentials document id license security`,`\u{1F3E7}||atm|sign automated bank cash money teller
+\u{1FAAA}||identification_card|id credentials document license security`,`\u{1F3E7}||atm|sign automated bank cash money teller
 \u{1F6AE}||put_litter_in_its_place|bin sign litterbin
 \u{1F6B0}||potable_water|drinking
 \u267F||wheelchair|symbol access handicap
-\u{1F6B9}||mens|room bathroom lavatory man restroom toilet wc
-\u{1F6BA}||womens|room bathroom lavatory restroom toilet wc woman
-\u{1F6BB}||restroom|bathroom lavatory toilet wc
+\u{1F6B9}||mens|room wc bathroom lavatory man restroom toilet
+\u{1F6BA}||womens|room wc bathroom lavatory restroom toilet woman
+\u{1F6BB}||restroom|wc bathroom lavatory toilet
 \u{1F6BC}||baby_symbol|changing
 \u{1F6BE}||wc|water closet bathroom lavatory restroom toilet
 \u{1F6C2}||passport_control|
@@ -1464,13 +1473,13 @@ import{A as c,B as s,D as v,M as d,T as r,_ as x,da as j,ea as h,kb as z,z as k}
 \u2721\uFE0F||star_of_david|jew jewish judaism religion
 \u2638\uFE0F||wheel_of_dharma|buddhist religion
 \u262F\uFE0F||yin_yang|difficult lives religion tao taoist total yinyang
-\u271D\uFE0F||latin_cross|christ christian religion
+\u271D\uFE0F||latin_cross|christian christ religion
 \u2626\uFE0F||orthodox_cross|christian religion
-\u262A\uFE0F||star_and_crescent|islam muslim ramadan religion
+\u262A\uFE0F||star_and_crescent|muslim islam ramadan religion
 \u262E\uFE0F||peace_symbol|healing peaceful
 \u{1F54E}||menorah menorah_with_nine_branches|candelabrum candlestick hanukkah jewish judaism religion
 \u{1F52F}||six_pointed_star|dotted fortune jewish judaism
-\u{1FAAF}||khanda|deg fateh khalsa religion sikh sikhism tegh
+\u{1FAAF}||khanda|deg fateh khalsa sikh sikhism tegh religion
 \u2648||aries|horoscope ram zodiac
 \u2649||taurus|bull horoscope ox zodiac
 \u264A||gemini|horoscope twins zodiac
@@ -1522,8 +1531,8 @@ import{A as c,B as s,D as v,M as d,T as r,_ as x,da as j,ea as h,kb as z,z as k}
 \u2049\uFE0F||interrobang|exclamation question mark punctuation
 \u2753||question|red mark punctuation
 \u2754||grey_question|white mark outlined punctuation
-\u2755||grey_exclamation|white mark outlined punctuation
-\u2757||exclamation heavy_exclamation_mark|red punctuation
+\u2755||grey_exclamation|white mark bang outlined punctuation
+\u2757||exclamation heavy_exclamation_mark|red bang punctuation
 \u3030\uFE0F||wavy_dash|punctuation
 \u{1F4B1}||currency_exchange|bank money
 \u{1F4B2}||heavy_dollar_sign|billion cash charge currency million money pay
@@ -1636,12 +1645,12 @@ import{A as c,B as s,D as v,M as d,T as r,_ as x,da as j,ea as h,kb as z,z as k}
 \u{1F533}||white_square_button|geometric outlined
 \u{1F532}||black_square_button|geometric`,`\u{1F3C1}||checkered_flag|chequered finish flags game race racing sport win
 \u{1F6A9}||triangular_flag_on_post|construction golf
-\u{1F38C}||crossed_flags|celebration cross japanese
+\u{1F38C}||crossed_flags|japanese celebration cross
 \u{1F3F4}||black_flag waving_black_flag|
 \u{1F3F3}\uFE0F||white_flag waving_white_flag|
 \u{1F3F3}\uFE0F\u200D\u{1F308}||rainbow_flag rainbow-flag|bisexual gay genderqueer glbt glbtq lesbian lgbt lgbtq lgbtqia pride queer trans transgender
 \u{1F3F3}\uFE0F\u200D\u26A7\uFE0F||transgender_flag|blue light pink white
-\u{1F3F4}\u200D\u2620\uFE0F||pirate_flag|jolly plunder roger treasure
+\u{1F3F4}\u200D\u2620\uFE0F||pirate_flag|jolly roger plunder treasure
 \u{1F1E6}\u{1F1E8}||ascension_island flag-ac|
 \u{1F1E6}\u{1F1E9}||andorra flag-ad|
 \u{1F1E6}\u{1F1EA}||united_arab_emirates flag-ae|
@@ -1743,7 +1752,7 @@ import{A as c,B as s,D as v,M as d,T as r,_ as x,da as j,ea as h,kb as z,z as k}
 \u{1F1EC}\u{1F1FC}||guinea_bissau flag-gw|
 \u{1F1EC}\u{1F1FE}||guyana flag-gy|
 \u{1F1ED}\u{1F1F0}||hong_kong flag-hk|sar china
-\u{1F1ED}\u{1F1F2}||heard_mcdonald_islands flag-hm|
+\u{1F1ED}\u{1F1F2}||heard_mcdonald_islands flag-hm|island
 \u{1F1ED}\u{1F1F3}||honduras flag-hn|
 \u{1F1ED}\u{1F1F7}||croatia flag-hr|
 \u{1F1ED}\u{1F1F9}||haiti flag-ht|
@@ -1847,7 +1856,7 @@ import{A as c,B as s,D as v,M as d,T as r,_ as x,da as j,ea as h,kb as z,z as k}
 \u{1F1F8}\u{1F1E9}||sudan flag-sd|
 \u{1F1F8}\u{1F1EA}||sweden flag-se|
 \u{1F1F8}\u{1F1EC}||singapore flag-sg|
-\u{1F1F8}\u{1F1ED}||st_helena flag-sh|
+\u{1F1F8}\u{1F1ED}||st_helena flag-sh|ascension tristan da cunha
 \u{1F1F8}\u{1F1EE}||slovenia flag-si|
 \u{1F1F8}\u{1F1EF}||svalbard_jan_mayen flag-sj|
 \u{1F1F8}\u{1F1F0}||slovakia flag-sk|
@@ -1865,7 +1874,7 @@ import{A as c,B as s,D as v,M as d,T as r,_ as x,da as j,ea as h,kb as z,z as k}
 \u{1F1F9}\u{1F1E6}||tristan_da_cunha flag-ta|
 \u{1F1F9}\u{1F1E8}||turks_caicos_islands flag-tc|
 \u{1F1F9}\u{1F1E9}||chad flag-td|
-\u{1F1F9}\u{1F1EB}||french_southern_territories flag-tf|
+\u{1F1F9}\u{1F1EB}||french_southern_territories flag-tf|and antarctic lands
 \u{1F1F9}\u{1F1EC}||togo flag-tg|
 \u{1F1F9}\u{1F1ED}||thailand flag-th|
 \u{1F1F9}\u{1F1EF}||tajikistan flag-tj|
