@@ -454,6 +454,14 @@ func (s *Server) Recipients(
 	})
 }
 
+// PushTokens returns the current push tokens of a user.
+func (s *Server) PushTokens(ctx context.Context, user string) ([]string, error) {
+	if err := s.reporter.AwaitStart(ctx); err != nil {
+		return nil, err
+	}
+	return s.handlers.PushTokens(ctx, user)
+}
+
 // RemovePushToken removes a token from all sessions of a user.
 func (s *Server) RemovePushToken(ctx context.Context, user, token string) error {
 	if err := s.reporter.AwaitStart(ctx); err != nil {

@@ -343,6 +343,9 @@ func (a *access) notificationLevel() NotificationLevel {
 	}
 }
 
+// PushTokens returns the push tokens of an account's sessions, oldest first.
+func (v *View) PushTokens(account uint64) ([]string, error) { return v.pushTokens(account), v.err }
+
 func (v *View) pushTokens(account uint64) (tokens []string) {
 	sessions, _ := v.Sessions(account) // v.err has the error
 	for _, s := range sessions {

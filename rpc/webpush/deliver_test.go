@@ -13,9 +13,12 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/alecthomas/assert/v2"
+
 	"example.com/chat"
 	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/dev/must"
+	"example.com/chat/rpc/adminpb"
 	"example.com/chat/rpc/chattest"
 	"example.com/chat/rpc/client"
 )
@@ -405,5 +408,98 @@ func TestDeliver_EditAfterLogout(t *testing.T) {
 		s.outage.Store(0)
 		time.Sleep(time.Minute)
 		s.expect("after", 1, 1)
+	})
+}
+
+// A retry goes only to the devices that still have their sessions.
+func TestDeliver_RetryAfterLogout(t *testing.T) {
+	for name, c := range map[string]struct {
+		end  func(s *scene, tablet *client.Client) error
+		want string
+	}{
+		"no logout": {func(*scene, *client.Client) error { return nil }, "secret secret"},
+		"logout":    {func(s *scene, tablet *client.Client) error { return tablet.Logout(s.ctx) }, "secret"},
+		"session ended remotely": {func(s *scene, _ *client.Client) error {
+			return s.ben.EndSession(s.ctx, must.Get(s.ben.Sessions(s.ctx))[1].ID)
+		}, "secret"},
+		"token taken by another user": {func(s *scene, _ *client.Client) error {
+			return s.ada.UpdateSession(s.ctx, client.SessionUpdate{PushToken: new(newToken(endpoint + "tablet"))})
+		}, "secret"},
+		"disabled": {func(s *scene, _ *client.Client) error {
+			_, err := s.cluster.Nodes[0].Admin().UpdateAccount(s.ctx, &adminpb.UpdateAccountRequest{User: "ben", Disabled: new(true)})
+			return err
+		}, ""},
+		"deleted": {func(s *scene, _ *client.Client) error { return s.ben.DeleteAccount(s.ctx, chattest.Password) }, ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s := newScene(t, 1)
+				tablet := s.cluster.Client("ben")
+				s.setEndpoint(tablet, endpoint+"tablet")
+
+				s.outage.Store(http.StatusServiceUnavailable)
+				s.send("secret")
+				time.Sleep(100 * time.Millisecond)
+				must.Do(c.end(s, tablet))
+
+				s.outage.Store(0)
+				time.Sleep(5 * time.Second)
+				s.expectPushes(c.want)
+			})
+		})
+	}
+}
+
+// A first attempt can be late, too: it waits for the user's other devices.
+func TestDeliver_LateAttemptAfterLogout(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newScene(t, 1)
+		s.setEndpoint(s.cluster.Client("ben"), endpoint+"slow")
+
+		s.send("secret")
+		time.Sleep(time.Second)
+		must.Do(s.ben.Logout(s.ctx))
+		time.Sleep(requestTimeout)
+		s.expectPushes("")
+	})
+}
+
+// The deletion of a message that was read has the tokens from that time.
+func TestDeliver_LeftoverAfterLogout(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newScene(t, 1)
+		seq := s.send("one")
+		s.expectPushes("one")
+		must.Do(s.ben.MarkRead(s.ctx, s.room, seq))
+		s.expectPushes("")
+
+		must.Do(s.ben.Logout(s.ctx))
+		must.Do(s.ada.Delete(s.ctx, s.room, seq))
+		s.expectPushes("")
+	})
+}
+
+// A node that is cut off cannot know of a logout, so its retries wait. After
+// its return, it sends a deletion, but leaves out news, which the new leader may
+// have deleted.
+func TestDeliver_RetryWhileCutOff(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newScene(t, 3)
+		seq := s.send("one")
+		s.expectPushes("one")
+
+		s.outage.Store(http.StatusServiceUnavailable)
+		must.Do(s.ada.Delete(s.ctx, s.room, seq))
+		must.Get(s.ada.Send(s.ctx, client.ToUser("ben"), client.Draft{Text: "news"}))
+		time.Sleep(2 * time.Second) // until the sink has committed its position
+		s.cluster.Isolate(s.cluster.Leader())
+
+		s.outage.Store(0)
+		time.Sleep(15 * time.Second)
+		assert.Equal(t, 0, len(s.service.received))
+
+		s.cluster.Heal()
+		time.Sleep(30 * time.Second)
+		s.expectPushes("deleted")
 	})
 }

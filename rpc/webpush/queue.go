@@ -25,6 +25,7 @@ func (s *Sender) enqueue(ctx context.Context, node *chat.Node, r chat.Recipient,
 	}
 
 	s.mu.Lock()
+	n.term = s.devices.term
 	queue, running := s.queues[r.User]
 	n, needed := s.devices.apply(r.User, n, r.Since)
 	needed = needed && (running || n.isVisible())
@@ -41,17 +42,12 @@ func (s *Sender) enqueue(ctx context.Context, node *chat.Node, r chat.Recipient,
 		defer func() { <-s.users }()
 		removed := map[string]bool{} // waiting messages still have these tokens
 		for n, ok := s.dequeue(r.User); ok; n, ok = s.dequeue(r.User) {
-			isRetriedNews := n.Action == actionShow && n.retries > 0
-			if isRetriedNews && n.term != node.Status().Term {
-				continue // only the new leader would learn of a deletion
-			}
 			if !n.isVisible() {
 				continue // it has only changed the messages that were waiting
 			}
 
 			n.tokens = s.notifyUser(node, r.User, n, removed)
 			if len(n.tokens) > 0 {
-				n.term = node.Status().Term
 				s.retryLater(r.User, n)
 			}
 		}
@@ -177,9 +173,13 @@ func (s *Sender) notifyUser(node *chat.Node, user string, n notification, remove
 		}
 
 		s.requests <- struct{}{}
-		err := s.postMessage(s.ctx, token, content, n.Action == actionShow)
+		maySend, err := s.maySend(node, user, &n, token)
+		isUndecided := err != nil
+		if maySend {
+			err = s.postMessage(s.ctx, token, content, n.Action == actionShow)
+		}
 		<-s.requests
-		if errors.Is(err, errService) {
+		if isUndecided || errors.Is(err, errService) {
 			failed = append(failed, token)
 		}
 
@@ -199,4 +199,23 @@ func (s *Sender) notifyUser(node *chat.Node, user string, n notification, remove
 
 	slices.Reverse(failed)
 	return failed
+}
+
+// maySend reports whether a push message may still go to a device, which may
+// have logged out while the message was waiting. An error decides nothing.
+func (s *Sender) maySend(node *chat.Node, user string, n *notification, token string) (bool, error) {
+	if n.retries == 0 && time.Since(n.tokenTime) < maxTokenAge {
+		return true, nil
+	}
+
+	tokens, err := node.PushTokens(s.ctx, user)
+	if err != nil {
+		return false, err
+	}
+
+	isRetriedNews := n.Action == actionShow && n.retries > 0
+	if isRetriedNews && n.term != node.Status().Term {
+		return false, nil // only the new leader would learn of a deletion
+	}
+	return slices.Contains(tokens, token), nil
 }

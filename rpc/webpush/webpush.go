@@ -26,6 +26,11 @@
 // calls wrong, as with 400 or 403. Waiting notifications are only in memory, so
 // a failover drops them. The message stays unread in any case.
 //
+// A retry, or a first attempt that has waited for five seconds, goes only to
+// the devices that [chat.Node.PushTokens] still returns, and waits while that
+// call fails. So a device that has logged out gets only what was already on its
+// way; a push service keeps that for up to a day.
+//
 // # Only news and deletions
 //
 // Browsers demand a notification for each push message, and Firefox and Safari
@@ -100,6 +105,10 @@ const (
 	// delay, they take 68 minutes.
 	maxRetryTime = 75 * time.Minute
 
+	// maxTokenAge is the time for which a first attempt trusts its tokens. Most
+	// notifications thus need no check, and can be sent after the node stops.
+	maxTokenAge = 5 * time.Second
+
 	// closeTimeout is the time for which Close waits for notifications.
 	closeTimeout = 2 * time.Second
 )
@@ -169,14 +178,15 @@ type notification struct {
 	IsDeletion bool `json:"isDeletion,omitempty"`
 
 	tokens         []string
-	isBulkDeletion bool // of a room, or of its expired messages
-	closesLeftover bool // see [leftover]
+	tokenTime      time.Time // when tokens were read; zero for a leftover
+	term           uint64    // of the leader that received the event
+	isBulkDeletion bool      // of a room, or of its expired messages
+	closesLeftover bool      // see [leftover]
 
 	// These fields are zero until an attempt has failed.
 	retries   int
 	failTime  time.Time // of the first attempt
 	retryTime time.Time
-	term      uint64 // of the leader that made the attempt
 }
 
 // isVisible reports whether a device shows a notification for n. Browsers punish
@@ -303,11 +313,12 @@ func omitReplaced(events []chat.Event) (kept []chat.Event) {
 // shortens the texts, because a push message has at most 4 KiB.
 func newNotification(e chat.Event, r chat.Recipient) notification {
 	n := notification{
-		Action:   actionClose,
-		Tag:      r.RoomID,
-		FirstSeq: r.FirstSeq,
-		LastSeq:  r.LastSeq,
-		tokens:   r.PushTokens,
+		Action:    actionClose,
+		Tag:       r.RoomID,
+		FirstSeq:  r.FirstSeq,
+		LastSeq:   r.LastSeq,
+		tokens:    r.PushTokens,
+		tokenTime: time.Now(),
 	}
 
 	switch r.Action {

@@ -119,6 +119,27 @@ func (s *Service) authorizeRecipient(ctx context.Context, user string, room uint
 	return err == nil, err
 }
 
+// PushTokens returns the push tokens of a user. The read is linearizable,
+// because a node that is cut off would not know of a logout.
+func (s *Service) PushTokens(ctx context.Context, user string) (tokens []string, err error) {
+	name, err := s.accountName("user", user)
+	if err != nil {
+		return nil, err
+	}
+	if err := s.waitLinearizable(ctx); err != nil {
+		return nil, err
+	}
+
+	err = s.withView(func(v *state.View) error {
+		account, ok, err := v.AccountByName(name)
+		if ok {
+			tokens, err = v.PushTokens(account.ID)
+		}
+		return err
+	})
+	return tokens, err
+}
+
 // RemovePushToken removes a push token of a user.
 func (s *Service) RemovePushToken(ctx context.Context, user, token string) error {
 	name, err := s.accountName("user", user)
