@@ -14,5 +14,5 @@
   marked: MIT
   temml: MIT
 */
-import "./ui/chunk-SLZKJIWF.js";
-export * from "./ui/index-7LYOKAXA.js";
+import "./ui/chunk-NZPANV5I.js";
+export * from "./ui/index-7KYOJLEY.js";

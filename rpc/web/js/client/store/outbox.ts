@@ -424,13 +424,12 @@ export class Outbox {
 
   /** #remove ends a message for good. sent is set if the cluster has it. */
   #remove(key: string, { request, files, error, wasRejected }: Entry, sent?: Message, isWithdrawn = false) {
-    const isStoredAsRejected = this.#readStored().some((s) => s.id === request.operationId && s.rejection);
-    const needsTombstone = files.length || isWithdrawn || error || wasRejected || isStoredAsRejected;
+    const needsTombstone = Boolean(files.length || isWithdrawn || error || wasRejected);
 
     this.#removed = new Set([...this.#removed, request.operationId].slice(-maxRemoved));
     this.#stop(key, request);
     this.#messages.set(key, this.#getOthers(key, request));
-    this.#store({ settled: needsTombstone ? request.operationId : undefined });
+    this.#store({ removed: request.operationId, needsTombstone });
     this.#options.onChange(key, sent);
   }
 
@@ -466,9 +465,10 @@ export class Outbox {
 
   /**
    * #store replaces the messages of this outbox, and keeps those of others.
-   * settled is the operation ID of a new tombstone.
+   * removed is the operation ID of a message that has just ended. It leaves a
+   * tombstone if needsTombstone is set, or if it is stored as rejected.
    */
-  #store({ settled, isLeft }: { settled?: string; isLeft?: boolean } = {}) {
+  #store({ removed, needsTombstone, isLeft }: { removed?: string; needsTombstone?: boolean; isLeft?: boolean } = {}) {
     const { storage, signal } = this.#options;
     // After the end, a logout may have emptied the storage.
     if (!storage || signal.aborted) return;
@@ -479,6 +479,7 @@ export class Outbox {
     if (isLeft && !own.size) return;
 
     const all = this.#readStored();
+    const settled = (needsTombstone || all.some((s) => s.id === removed && s.rejection)) && removed;
     const tombstones = all.filter((s) => !s.json && Date.now() - s.time < operationWindow);
     if (settled && !tombstones.some((s) => s.id === settled)) tombstones.push({ id: settled, time: Date.now() });
     const others = all.filter(({ id, json }) => json && !this.#stored.has(id) && !own.has(id));
