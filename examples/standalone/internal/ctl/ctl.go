@@ -220,9 +220,14 @@ func ShellCommand(arg string) string {
 	if !strings.Contains(filepath.ToSlash(arg), "/go-build") {
 		return arg
 	}
-	// go run has built the file, and deletes it at the end.
+
+	// The go command has built the file, and may delete it.
+	const program = "example.com/chat/examples/standalone"
 	if _, err := os.Stat("examples/standalone"); err == nil {
 		return "go run ./examples/standalone"
 	}
-	return "go run example.com/chat/examples/standalone@latest"
+	if module, _ := os.ReadFile("go.mod"); strings.Contains(string(module), program) {
+		return "go tool standalone"
+	}
+	return "go run " + program + "@latest"
 }

@@ -3,6 +3,7 @@ package ctl
 import (
 	"fmt"
 	"io"
+	"os"
 	"regexp"
 	"strings"
 	"testing"
@@ -37,6 +38,10 @@ func TestShellCommand(t *testing.T) {
 	if got, want := ShellCommand(run), "go run ./examples/standalone"; got != want {
 		t.Errorf("in the tree: %q, want %q", got, want)
 	}
+
+	t.Chdir(t.TempDir())
+	assert.NoError(t, os.WriteFile("go.mod", []byte("module shop\n\ntool example.com/chat/examples/standalone\n"), 0o600))
+	assert.Equal(t, "go tool standalone", ShellCommand(run))
 }
 
 // newNodeFlags returns some of the flags of a node.

@@ -58,7 +58,13 @@ func (c *call) describeEmergencies(emergencies ...emergency) string {
 	for _, e := range emergencies {
 		fmt.Fprintf(&text, "%s:\n  %s %s%s\n", e.condition, ShellCommand(os.Args[0]), e.command, file)
 	}
-	return text.String() + "this requires that node's settings; " +
-		"your own program replaces the node command, and Options.Restore replaces --restore\n" +
-		EmergencyPage + " has the details, and what is lost"
+
+	text.WriteString("this requires that node's settings")
+	if slices.Contains(emergencies, oneLost) || slices.Contains(emergencies, allLost) {
+		text.WriteString("; your own program replaces the node command")
+	}
+	if slices.Contains(emergencies, allLost) {
+		text.WriteString(", and Options.Restore replaces --restore")
+	}
+	return text.String() + "\n" + EmergencyPage + " has the details, and what is lost"
 }
