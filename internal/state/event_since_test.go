@@ -163,6 +163,7 @@ func (c *clientState) add(events []Event) {
 				delete(c.roles, e.Room)
 				c.discardThreads(e.Room)
 				delete(c.read, e.Room)
+				delete(c.archive, e.Room)
 				continue
 			}
 
@@ -278,7 +279,7 @@ func (h *harness) eventsSince(account uint64, from Position, page int) (events [
 // other changed object once in its current state.
 func TestEventsSince_EqualsLive(t *testing.T) {
 	heavy.Only(t)
-	randomized.Run(t, randomized.Seeds{Count: 1}, compareWithLiveEvents)
+	randomized.Run(t, randomized.Seeds{Count: 1, Regressions: []uint64{270108000002}}, compareWithLiveEvents)
 }
 
 func compareWithLiveEvents(t *testing.T, seed uint64) {
