@@ -197,7 +197,10 @@ func measureHighestRate(
 
 // keepsUp reports whether the cluster has carried a rate with a p99 below limit.
 func keepsUp(timed harness.Timed, rate float64, limit time.Duration) bool {
-	hasRate := float64(len(timed.Durations["send"])) > 0.9*rate*timed.Elapsed.Seconds()
+	// Messages arrive at random times, so their number varies by its square root.
+	expected := rate * timed.Elapsed.Seconds()
+	tolerance := max(expected/10, 4*math.Sqrt(expected))
+	hasRate := float64(len(timed.Durations["send"])) > expected-tolerance
 	return hasRate && slowestP99(timed) < limit && timed.Failures == 0
 }
 
