@@ -184,8 +184,12 @@ func (b *busy) measureMinute(ctx context.Context) ([]harness.Figure, error) {
 	for _, node := range sample.Nodes {
 		memory = max(memory, node.ResidentMiB)
 	}
+	sends := float64(max(len(timed.Durations["send"]), 1))
+	rate := sends / timed.Elapsed.Seconds()
 	return []harness.Figure{
-		{Name: "sends per second", Value: float64(len(timed.Durations["send"])) / timed.Elapsed.Seconds()},
+		{Name: "sends per second", Value: rate},
+		{Name: "message, CPU µs", Value: timed.Cores() * 1e6 / rate},
+		{Name: "message, log entries", Value: float64(timed.LogEntries) / sends},
 		{Name: "p99 ms", Value: harness.Milliseconds(slowestP99(timed))},
 		{Name: "opening, p99 ms", Value: harness.Milliseconds(timed.P99("opening of the app"))},
 		{Name: "search, p99 ms", Value: harness.Milliseconds(timed.P99("search"))},

@@ -206,12 +206,20 @@ func (c *Cluster) KillAll() {
 }
 
 // stop ends the workers and the nodes, and lets them write their CPU profiles.
-func (c *Cluster) stop() (err error) {
-	for _, p := range slices.Concat(c.workers, c.processes) {
-		if p != nil {
-			p.closeInput()
-			err = errors.Join(err, p.cmd.Wait())
-		}
+func (c *Cluster) stop() error {
+	workersErr := stopTogether(c.workers)
+	return errors.Join(workersErr, stopTogether(c.processes))
+}
+
+// stopTogether ends processes. After an overload, those that still ran would
+// leave no CPU time to the one that ends.
+func stopTogether(processes []*process) (err error) {
+	running := slices.DeleteFunc(slices.Clone(processes), func(p *process) bool { return p == nil })
+	for _, p := range running {
+		p.closeInput()
+	}
+	for _, p := range running {
+		err = errors.Join(err, p.cmd.Wait())
 	}
 	return err
 }

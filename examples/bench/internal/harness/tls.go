@@ -32,7 +32,15 @@ func ServerTLS() (*tls.Config, error) {
 
 // ClientTLS returns a configuration that accepts any certificate. The servers
 // are on loopback, and the check would only take CPU time from them.
-func ClientTLS() *tls.Config { return &tls.Config{InsecureSkipVerify: true} }
+//
+// The client offers the key shares of a browser. By default, Go adds one for
+// P-384, which no server here selects, and which costs more than the others.
+func ClientTLS() *tls.Config {
+	return &tls.Config{
+		InsecureSkipVerify: true,
+		CurvePreferences:   []tls.CurveID{tls.X25519MLKEM768, tls.X25519, tls.CurveP256, tls.CurveP384},
+	}
+}
 
 // WriteCertificate writes a certificate and its key to one PEM file, for a server
 // that is a program of its own.
