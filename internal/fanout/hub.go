@@ -65,9 +65,16 @@ type Hub struct {
 	presenceWatchers map[uint64]map[*Subscription]struct{} // by watched account
 }
 
+// resumedSpares lets about 500 subscribers run in each round of the scheduler.
+// In an overload, each client adds its call to a round, which can then take a
+// second. With one goroutine, heartbeats and the news of an election would wait
+// for many rounds, while their clients time out and add further calls.
+const resumedSpares = 15
+
 // NewHub returns a hub without subscriptions.
 func NewHub() *Hub {
 	return &Hub{
+		resumed:          RunQueue{extraSpares: resumedSpares},
 		createTime:       time.Now(),
 		accounts:         map[uint64]map[*Subscription]struct{}{},
 		rooms:            map[uint64]map[*Subscription]struct{}{},
@@ -488,6 +495,20 @@ func (h *Hub) WakeAll() {
 	for _, subscriptions := range h.accounts {
 		for s := range subscriptions {
 			s.Wake()
+		}
+	}
+}
+
+// WakeAllInTurns is like [Hub.WakeAll], but wakes only a few subscriptions in
+// each round of the scheduler. Use it if their clients will respond with calls.
+// These calls lengthen the next round, so the node gets them only as fast as it
+// takes them.
+func (h *Hub) WakeAllInTurns() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for _, subscriptions := range h.accounts {
+		for s := range subscriptions {
+			h.crowds.Add(s.wakeHere)
 		}
 	}
 }

@@ -87,7 +87,7 @@ func TestPause_OtherRoomOvertakes(t *testing.T) {
 			subscribeCrowd(t, h, MinCrowd, 7).Park(func() { isCrowdServed = true })
 			subscribe(t, h, state.Actor{Account: 1000}, 7, 8).Park(func() { isOtherServed = true })
 
-			h.crowds.hasSpare = true // which gets no CPU
+			h.crowds.spares = 1 // which gets no CPU
 			h.Publish([]state.Event{l.messageSent(7, text)})
 			synctest.Wait()
 			h.Publish([]state.Event{l.messageSent(8, "b")})

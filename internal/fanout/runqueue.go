@@ -25,9 +25,13 @@ const functionsPerGoroutine = 32
 // would thus keep the heartbeats of raft from the CPUs. So each goroutine first
 // lets the others run, and ends after functionsPerGoroutine functions.
 type RunQueue struct {
-	mu       sync.Mutex // guards the fields below
-	waiting  []queuedFunc
-	hasSpare bool // a goroutine is started, and has not yet taken a function
+	// extraSpares is the number of further spare goroutines that a long queue
+	// gets. It then runs more functions in each round of the scheduler.
+	extraSpares int
+
+	mu      sync.Mutex // guards the fields below
+	waiting []queuedFunc
+	spares  int // goroutines that are started, and have not yet taken a function
 }
 
 type queuedFunc struct {
@@ -56,8 +60,8 @@ func (q *RunQueue) delay() time.Duration {
 }
 
 func (q *RunQueue) ensureSpareLocked() {
-	if len(q.waiting) > 0 && !q.hasSpare {
-		q.hasSpare = true
+	if len(q.waiting) > q.spares*functionsPerGoroutine && q.spares <= q.extraSpares {
+		q.spares++
 		go q.run()
 	}
 }
@@ -66,7 +70,7 @@ func (q *RunQueue) run() {
 	runtime.Gosched()
 
 	q.mu.Lock()
-	q.hasSpare = false
+	q.spares--
 	for n := 0; n < functionsPerGoroutine && len(q.waiting) > 0; n++ {
 		f := q.waiting[0].run
 		q.waiting[0] = queuedFunc{}

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/alecthomas/assert/v2"
+
+	"example.com/chat/internal/state"
 )
 
 // Functions that block delay no other function.
@@ -31,7 +33,7 @@ func TestRunQueue_Blocked(t *testing.T) {
 func TestHub_IsLate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var h Hub
-		h.resumed.hasSpare = true // as if that goroutine got no CPU
+		h.resumed.spares = 1 // as if that goroutine got no CPU
 		time.Sleep(time.Minute)
 		assert.False(t, h.IsLate())
 
@@ -44,5 +46,46 @@ func TestHub_IsLate(t *testing.T) {
 
 		h.resumed.run()
 		assert.False(t, h.IsLate())
+	})
+}
+
+// A long queue gets more goroutines, but only the queue for resumed subscribers.
+func TestRunQueue_Spares(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		countSpares := func(q *RunQueue, functions int) int {
+			synctest.Wait()
+			q.mu.Lock() // as if no goroutine got a CPU
+			defer q.mu.Unlock()
+			for range functions {
+				q.waiting = append(q.waiting, queuedFunc{run: func() {}})
+				q.ensureSpareLocked()
+			}
+			return q.spares
+		}
+
+		h := NewHub()
+		assert.Equal(t, 1, countSpares(&h.resumed, functionsPerGoroutine))
+		assert.Equal(t, 3, countSpares(&h.resumed, 3*functionsPerGoroutine))
+		assert.Equal(t, 1+resumedSpares, countSpares(&h.resumed, 10_000))
+		assert.Equal(t, 1, countSpares(&h.crowds, 10_000))
+
+		synctest.Wait()
+		assert.Zero(t, len(h.resumed.waiting)+len(h.crowds.waiting))
+	})
+}
+
+// Also a subscriber with a goroutine of its own waits for its turn.
+func TestHub_WakeAllInTurns(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := NewHub()
+		s := h.Subscribe(state.Actor{Account: 1, Session: 1})
+		h.crowds.spares = 1 // as if that goroutine got no CPU
+
+		h.WakeAllInTurns()
+		synctest.Wait()
+		assert.Equal(t, 0, len(s.wake))
+
+		h.crowds.run()
+		assert.Equal(t, 1, len(s.wake))
 	})
 }

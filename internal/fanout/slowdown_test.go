@@ -42,7 +42,7 @@ func newOneCPU(t *testing.T, writeTime time.Duration, crowds ...int) *oneCPU {
 		}
 	}
 
-	c.hub.crowds.hasSpare = true // so the queue starts no goroutine
+	c.hub.crowds.spares = 1 // so the queue starts no goroutine
 	stop := make(chan struct{})
 	go c.run(stop)
 	t.Cleanup(func() {
