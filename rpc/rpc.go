@@ -149,6 +149,7 @@ func NewServer(o Options) *Server {
 		subscribeQueue = overload.NewQueue(nil, nil) // a subscription needs neither the log nor a leader
 	}
 	o.Web.Queue = queue
+	m.Replica.WatchOverload(queue.IsOverloaded)
 
 	handlers := handler.New(handler.Options{
 		Queue:          queue,

@@ -19,6 +19,12 @@ func (r *Replica) ElectionSeenAt() time.Time {
 	return run.replication.ElectionSeenAt()
 }
 
+// HasWorkingLeader reports whether this node knows a leader, and that leader has
+// committed an entry since its election. It does not block.
+func (r *Replica) HasWorkingLeader() bool {
+	return r.Leader() != "" && !r.raft.Load().replication.AwaitsFirstCommit()
+}
+
 // leaderRecordPrecision is the precision of a leaderRecord after a restart.
 const leaderRecordPrecision = 10 * time.Minute
 

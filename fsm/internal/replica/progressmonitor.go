@@ -159,6 +159,18 @@ func (monitor *progressMonitor) recordTransfer(at time.Time) {
 	}
 }
 
+// overloadPatience is the factor by which an overloaded leader may be stuck for
+// longer, unless it waits for its disk.
+const overloadPatience = 3
+
+// recordOverload makes only a part of the last interval count. Each round trip of
+// an overloaded leader is slow, and its first commit takes several. A successor
+// would have to begin these again, probably with as little CPU time.
+func (monitor *progressMonitor) recordOverload(now time.Time, interval time.Duration) {
+	excused := min(interval-interval/overloadPatience, now.Sub(monitor.since))
+	monitor.since = monitor.since.Add(excused)
+}
+
 // recordCheck must precede each of the checks, which are an interval apart. A
 // check that comes late shows that the whole process was paused. That time does
 // not count, because it says nothing about the leader's disk or links.

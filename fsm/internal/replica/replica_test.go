@@ -15,6 +15,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/base/wait"
 	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/dev/must"
 	"example.com/chat/internal/peer/nodeinfo"
@@ -339,6 +340,20 @@ func TestProgressMonitor_Overload(t *testing.T) {
 	}
 
 	assert.True(t, lastHour >= 1 && lastHour <= 4, "%d new leaders in the last hour", lastHour)
+}
+
+// A leader without CPU time may be stuck for longer, but not forever.
+func TestProgressMonitor_LacksCPU(t *testing.T) {
+	const timeout = 3 * time.Second
+	monitor := &progressMonitor{timeout: timeout, raft: &fakeProgress{state: raft.Leader, term: 1}}
+	start := time.Now()
+
+	now := start
+	for monitor.stuckFor(now, 0, true) == 0 {
+		now = now.Add(wait.CheckInterval)
+		monitor.recordOverload(now, wait.CheckInterval)
+	}
+	assert.Equal(t, overloadPatience*timeout, now.Sub(start))
 }
 
 // TestProgressMonitor checks that a leader that commits nothing is detected,

@@ -29,6 +29,7 @@ func (r *Replica) startRaft() error {
 		Snapshot:         r.storage.Snapshot,
 		Restart:          restart,
 		Spawn:            r.spawn,
+		IsOverloaded:     r.isOverloaded,
 	})
 	transport.OnLeaderGone(wrapped.LeaderGone)
 	run := &raftRun{

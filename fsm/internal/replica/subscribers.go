@@ -16,7 +16,8 @@ type subscribers struct {
 	logWrites []func(time.Duration)
 	voteWrite func(time.Duration) // may be nil
 
-	raiseLevel func(context.Context, uint32) error
+	isOverloaded func() bool // may be nil
+	raiseLevel   func(context.Context, uint32) error
 }
 
 // OnForm lets f propose commands on the first leader of a new cluster, before
@@ -52,6 +53,15 @@ func (r *Replica) OnLogWrite(f func(time.Duration)) {
 // OnVoteWrite sets a function that receives the duration of each write of raft's
 // term or vote. f must be fast. Subscribe before Start.
 func (r *Replica) OnVoteWrite(f func(time.Duration)) { r.subscribers.voteWrite = f }
+
+// WatchOverload sets the function that reports whether the process lacks CPU
+// time, in which case a leader waits longer for its followers. f must be fast.
+// Subscribe before Start.
+func (r *Replica) WatchOverload(f func() bool) { r.subscribers.isOverloaded = f }
+
+func (r *Replica) isOverloaded() bool {
+	return r.subscribers.isOverloaded != nil && r.subscribers.isOverloaded()
+}
 
 // RetainLog keeps log entries for the continuous backup. first returns the
 // index of the oldest entry that must stay, or false if there is none, and must

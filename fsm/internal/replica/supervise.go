@@ -58,7 +58,12 @@ func (r *Replica) checkProgress(monitor *progressMonitor, run *raftRun) {
 	monitor.recordCheck(now, wait.CheckInterval)
 	monitor.recordTransfer(run.lastNeededTransfer(r.options.StallTimeout))
 
-	pending := r.logWriteStart.Load() != nil || run.unapplied.Load() > 0
+	isWriting := r.logWriteStart.Load() != nil
+	if !isWriting && r.isOverloaded() {
+		monitor.recordOverload(now, wait.CheckInterval)
+	}
+
+	pending := isWriting || run.unapplied.Load() > 0
 	if d := monitor.stuckFor(now, r.Applied(), pending); d > 0 {
 		r.stepDown(run, "leader commits nothing, stepping down", d)
 	}

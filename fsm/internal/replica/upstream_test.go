@@ -170,6 +170,7 @@ func (w testNetwork) start(t *testing.T, id string, timeout time.Duration, d raf
 	var stable raft.StableStore = d
 	options := rafttransport.Options{
 		HeartbeatTimeout: timeout,
+		IsOverloaded:     func() bool { return false },
 		Spawn: func(f func()) bool {
 			go f()
 			return true

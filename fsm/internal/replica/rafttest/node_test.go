@@ -65,6 +65,7 @@ func startNode(c *cluster, id int, d *disk) *node {
 		HeartbeatTimeout: heartbeatTimeout,
 		Snapshot:         n.storage.Snapshot,
 		Restart:          restart,
+		IsOverloaded:     func() bool { return id%2 == 0 }, // these extend their leases
 		Spawn: func(f func()) bool {
 			go f()
 			return true

@@ -103,3 +103,18 @@ func TestCampaign_FormerLeader(t *testing.T) {
 		assert.True(t, leader.inbox.campaigner.timeLeft() > testHeartbeatTimeout/2)
 	})
 }
+
+// A node whose leader is gone knows none, so that it can tell its clients before
+// they crowd the election out. A heartbeat refutes a false report.
+func TestLeader_Gone(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		leader, followers := newLeaderAndFollowers(t)
+		followers[0].reportLeaderGone()
+		_, id := followers[0].wrapped.Leader()
+		assert.Equal(t, "", id)
+
+		time.Sleep(testHeartbeatTimeout / 4)
+		_, id = followers[0].wrapped.Leader()
+		assert.Equal(t, leader.id, string(id))
+	})
+}

@@ -65,6 +65,42 @@ func (t *Transport) ElectionSeenAt() time.Time {
 	return c.election.lastQuorum(c.localID, c.voters())
 }
 
+// recordTermStart notes the first entry of a term among entries that raft stores.
+func (t *Transport) recordTermStart(logs []*raft.Log) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, l := range logs {
+		if l.Term > t.termStart.term {
+			t.termStart = entryID{l.Index, l.Term}
+		}
+	}
+}
+
+// AwaitsFirstCommit reports whether a term has begun of which this node knows no
+// committed entry. The winner of an election needs several round trips for that
+// commit, so only then is the election over.
+func (t *Transport) AwaitsFirstCommit() bool {
+	r := t.raft.Load()
+	if r == nil {
+		return false
+	}
+	term := r.CurrentTerm()
+	_, snapshotTerm := t.inbox.lastSnapshot()
+
+	t.mu.Lock()
+	start := t.termStart
+	t.mu.Unlock()
+
+	switch {
+	case start.term == 0, snapshotTerm == term: // raft may have got the first entries before its start
+		return false
+	case start.term < term:
+		return true
+	default:
+		return r.CommitIndex() < start.index
+	}
+}
+
 // RequestPreVote sends a request of raft, which asks for pre-votes by itself
 // once it is a candidate.
 func (t *Transport) RequestPreVote(

@@ -16,18 +16,6 @@ import (
 // nothing new.
 const maxEmptyDelay = 2 * time.Second
 
-// sendHeartbeat sends a heartbeat, and records the result.
-func (t *Transport) sendHeartbeat(
-	id raft.ServerID, address raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
-) error {
-	err := t.outbox.AppendEntries(id, address, req, resp)
-	t.recordHeartbeat(id, err)
-	if err != nil {
-		t.forgetFollower(id)
-	}
-	return err
-}
-
 // forgetFollower deletes the progress of a follower after a failed heartbeat,
 // because the follower may have restarted and lost the commit index. It also
 // releases the delayed empty messages, so that the next response shows what the

@@ -67,7 +67,7 @@ func (w *leaderWatch) leaderOf(term uint64) (_ raft.RPCHeader, ok bool) {
 }
 
 // Leader returns the leader of the current term, or empty values if this node
-// has not heard from one within the heartbeat timeout.
+// has lost its leader, or has not heard from one in this term.
 //
 // Use it in place of [raft.Raft.LeaderWithID]. Raft keeps a silent leader for up
 // to three timeouts. And a candidate that has lost after TimeoutNow forgets the
@@ -82,7 +82,7 @@ func (t *Transport) Leader() (raft.ServerAddress, raft.ServerID) {
 	}
 
 	leader, ok := t.inbox.watch.leaderOf(r.CurrentTerm())
-	if !ok {
+	if !ok || t.inbox.hasLostLeader() {
 		return "", ""
 	}
 	return t.DecodePeer(leader.Addr), raft.ServerID(leader.ID)

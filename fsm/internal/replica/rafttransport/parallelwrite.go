@@ -287,6 +287,7 @@ func (s logStore) StoreLog(l *raft.Log) error { return s.StoreLogs([]*raft.Log{l
 // StoreLogs stores entries.
 func (s logStore) StoreLogs(logs []*raft.Log) error {
 	s.transport.sendNewEntries(logs)
+	s.transport.recordTermStart(logs)
 	s.size.add(logs)
 	return s.LogStore.StoreLogs(logs)
 }

@@ -11,6 +11,7 @@
 //     so that it can be limited.
 //   - A server learns that it has no vote only after that is committed.
 //   - An election begins as soon as a quorum has lost its leader.
+//   - An overloaded leader waits longer for its followers before it steps down.
 //
 // DESIGN.md has the invariant and the gain of each mechanism.
 package rafttransport
@@ -68,6 +69,10 @@ type Options struct {
 	// Spawn runs a function in a new goroutine and returns true, or returns
 	// false if the node is being closed.
 	Spawn func(func()) bool
+
+	// IsOverloaded reports whether the goroutines of this process wait for a CPU.
+	// It must not block.
+	IsOverloaded func() bool
 }
 
 // Transport is the transport for [raft.NewRaft]. On a leader, it keeps track of
@@ -82,11 +87,16 @@ type Transport struct {
 	closed    chan struct{} // closed by Close
 	closeOnce sync.Once
 
+	timeout      time.Duration // Options.HeartbeatTimeout
+	isOverloaded func() bool
+
 	mu            sync.Mutex // guards the fields below
 	followers     map[raft.ServerID]*followerProgress
 	catchUps      map[raft.ServerID]*catchUp
+	contacts      map[raft.ServerID]*followerContact
 	lastStored    uint64  // last index that raft gave to the log store
 	lastCommitted entryID // last entry that this node has applied
+	termStart     entryID // first entry that raft has stored of the newest term, or zero
 
 	lastConfiguration *raft.Log     // last one after the snapshot at raft's start, or nil
 	nextCommit        chan struct{} // closed when lastCommitted changes; may be nil
@@ -116,6 +126,9 @@ func NewTransport(network Network, o Options) *Transport {
 	t := &Transport{
 		spawn:         o.Spawn,
 		closed:        make(chan struct{}),
+		timeout:       o.HeartbeatTimeout,
+		isOverloaded:  o.IsOverloaded,
+		contacts:      map[raft.ServerID]*followerContact{},
 		followers:     map[raft.ServerID]*followerProgress{},
 		emptyRelease:  make(chan struct{}),
 		openResponses: map[raft.ServerID]uint64{},

@@ -15,6 +15,7 @@ func newTestTransport(network Network) *Transport {
 	return NewTransport(network, Options{
 		HeartbeatTimeout: testHeartbeatTimeout,
 		Snapshot:         func() (index, term uint64) { return 0, 0 },
+		IsOverloaded:     func() bool { return false },
 		Spawn: func(f func()) bool {
 			go f()
 			return true

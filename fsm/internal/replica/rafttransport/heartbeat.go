@@ -1,0 +1,111 @@
+package rafttransport
+
+import (
+	"time"
+
+	"github.com/hashicorp/raft"
+)
+
+// A leader steps down when no quorum has responded for a timeout, which is its
+// lease. On an overloaded node, a heartbeat and its response wait for a CPU at
+// each step, and can take longer than that although the follower is fine.
+// Stepping down would then only add an election to the overload. It gains
+// nothing, because followers that can do better elect a leader by themselves.
+//
+// So an overloaded leader extends its lease while it waits for a response: raft's
+// call returns, and the heartbeat continues. The invariant is that an extension
+// only delays the step down. It confirms no entry and no leadership, and the
+// last one comes within maxLeaseTimeouts of the follower's last response.
+
+// maxLeaseTimeouts is the silence of a follower, in heartbeat timeouts, after
+// which not even an overloaded leader extends its lease.
+const maxLeaseTimeouts = 3
+
+// followerContact is what a leader knows of the heartbeats to one follower.
+type followerContact struct {
+	term    uint64         // of the leader
+	heardAt time.Time      // the last response, or the first heartbeat of the term
+	call    *heartbeatCall // nil unless a heartbeat is on its way
+}
+
+// heartbeatCall is one heartbeat. Its result is valid after done is closed.
+type heartbeatCall struct {
+	done chan struct{}
+	resp raft.AppendEntriesResponse
+	err  error
+}
+
+// sendHeartbeat returns the result of a heartbeat, or extends the lease.
+func (t *Transport) sendHeartbeat(
+	id raft.ServerID, address raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
+) error {
+	contact, call := t.startHeartbeat(id, address, *req)
+
+	// Raft pauses for up to a fifth of the timeout between two calls.
+	ticker := time.NewTicker(t.timeout / 4)
+	defer ticker.Stop()
+	for {
+		select {
+		case <-call.done:
+			*resp = call.resp
+			return call.err
+		case <-ticker.C:
+		}
+
+		if t.mayExtendLease(contact) {
+			// Raft takes any response for a contact, but only a success for a
+			// confirmation of its leadership.
+			*resp = raft.AppendEntriesResponse{Term: req.Term}
+			return nil
+		}
+	}
+}
+
+// startHeartbeat returns the heartbeat that is on its way to a follower, and
+// sends one if there is none.
+func (t *Transport) startHeartbeat(
+	id raft.ServerID, address raft.ServerAddress, req raft.AppendEntriesRequest,
+) (*followerContact, *heartbeatCall) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+
+	contact := t.contacts[id]
+	if contact == nil || contact.term != req.Term {
+		contact = &followerContact{term: req.Term, heardAt: time.Now()}
+		t.contacts[id] = contact
+	}
+	if contact.call != nil {
+		return contact, contact.call
+	}
+
+	call := &heartbeatCall{done: make(chan struct{})}
+	contact.call = call
+	go func() { // ends when the network has ended the call
+		defer close(call.done)
+		call.err = t.outbox.AppendEntries(id, address, &req, &call.resp)
+		t.finishHeartbeat(id, contact, call.err)
+	}()
+	return contact, call
+}
+
+// finishHeartbeat records the result of a heartbeat.
+func (t *Transport) finishHeartbeat(id raft.ServerID, contact *followerContact, err error) {
+	t.recordHeartbeat(id, err)
+	if err != nil {
+		t.forgetFollower(id)
+	}
+
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	contact.call = nil
+	if err == nil {
+		contact.heardAt = time.Now()
+	}
+}
+
+func (t *Transport) mayExtendLease(contact *followerContact) bool {
+	t.mu.Lock()
+	silence := time.Since(contact.heardAt)
+	t.mu.Unlock()
+	return silence < maxLeaseTimeouts*t.timeout && t.isOverloaded()
+}
