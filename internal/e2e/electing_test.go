@@ -95,9 +95,7 @@ func TestElecting_Overloaded(t *testing.T) {
 	for name, isCutOff := range map[string]bool{"cut off": true, "reaches a quorum": false} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				c := chattest.New(t, 3, chattest.WithOptions(func(_ int, o *chat.Options) {
-					o.Test.Queue = overload.NewTestQueue(func() {})
-				}))
+				c := chattest.New(t, 3, withOverload())
 				leader := c.Leader()
 				node := c.Others(leader)[0]
 				stream := subscribeAt(t, c, node, c.Client("alice"))
@@ -143,4 +141,51 @@ func TestElecting_DrainedNodeHoldsNothingBack(t *testing.T) {
 		_, err := bob.Send(within(t, 5*time.Second), client.ToRoom(room.ID), client.Draft{Text: "hello"})
 		assert.IsError(t, err, chaterr.ErrClusterStopped)
 	})
+}
+
+func withOverload() chattest.Option {
+	return chattest.WithOptions(func(_ int, o *chat.Options) { o.Test.Queue = overload.NewTestQueue(func() {}) })
+}
+
+// Each moment counts, because the clients' retries would delay the votes.
+func TestElecting_OverloadedNodeAnnouncesAtOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := chattest.New(t, 3, withOverload())
+		leader := c.Leader()
+		followers := c.Others(leader)
+		stream := subscribeAt(t, c, followers[0], c.Client("alice"))
+		setSyncTime(100*time.Millisecond, followers...)
+		defer setSyncTime(0, followers...)
+
+		start := time.Now()
+		leader.Kill()
+		assert.True(t, must.Get(stream.Recv()).Electing)
+		assert.True(t, time.Since(start) <= 300*time.Millisecond, "announced after %v", time.Since(start))
+		assert.False(t, must.Get(stream.Recv()).Electing)
+	})
+}
+
+// An overloaded leader waits longer for a quorum, but not forever.
+func TestElecting_OverloadedLeaderKeepsLease(t *testing.T) {
+	for name, isOverloaded := range map[string]bool{"overloaded": true, "idle": false} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				var options []chattest.Option
+				if isOverloaded {
+					options = append(options, withOverload())
+				}
+				c := chattest.New(t, 3, options...)
+				leader := c.Leader()
+				leads := func() bool { return leader.Status().Leader == leader.Name }
+
+				c.Isolate(leader)
+				time.Sleep(2500 * time.Millisecond)
+				assert.Equal(t, isOverloaded, leads())
+				assert.NotEqual(t, leader.Name, c.Leader(leader).Name) // the others do not wait for it
+
+				time.Sleep(2 * time.Second)
+				assert.False(t, leads())
+			})
+		})
+	}
 }

@@ -410,7 +410,7 @@ type SubscribeResponse struct {
 	Signals []*Signal `protobuf:"bytes,5,rep,name=signals,proto3" json:"signals,omitempty"`
 	// The cluster is electing a leader, so no node can make changes. Stay with
 	// this node, and hold back changes and signals until a frame lacks this field,
-	// or the stream ends. The node sends such a frame as soon as it knows a leader.
+	// or the stream ends. The node sends such a frame when a new leader works.
 	// Only set in frames without events.
 	Electing      bool `protobuf:"varint,6,opt,name=electing,proto3" json:"electing,omitempty"`
 	unknownFields protoimpl.UnknownFields

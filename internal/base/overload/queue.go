@@ -112,15 +112,16 @@ type Replica interface {
 	// clients, and not yet finished.
 	Backlog() int
 
-	// Leader returns the ID of the leader, or "" if the node knows none.
-	Leader() string
+	// HasWorkingLeader reports whether the node knows a leader that has committed
+	// an entry since its election.
+	HasWorkingLeader() bool
 }
 
 // idleReplica always keeps up.
 type idleReplica struct{}
 
-func (idleReplica) Backlog() int   { return 0 }
-func (idleReplica) Leader() string { return "self" }
+func (idleReplica) Backlog() int           { return 0 }
+func (idleReplica) HasWorkingLeader() bool { return true }
 
 // NewQueue returns an empty queue. areStreamsLate reports whether events and
 // heartbeats wait for a CPU, and must be fast. If both arguments are nil, only
@@ -180,7 +181,7 @@ func (q *queue) WaitCall(ctx context.Context, from netip.Prefix, port uint16) er
 
 	// Without a leader, most calls fail at once and are retried, and the votes need
 	// the CPUs. WaitRead has no such rule, because a voter may be connecting.
-	return q.wait(ctx, from, func() bool { return q.hasBacklog() || q.replica.Leader() == "" })
+	return q.wait(ctx, from, func() bool { return q.hasBacklog() || !q.replica.HasWorkingLeader() })
 }
 
 // WaitRead implements [Queue].

@@ -120,12 +120,7 @@ func (r lateReplica) Backlog() int {
 	return maxBacklog - 1
 }
 
-func (r lateReplica) Leader() string {
-	if !r.hasLeader && time.Now().Before(r.until) {
-		return ""
-	}
-	return "n1"
-}
+func (r lateReplica) HasWorkingLeader() bool { return r.hasLeader || !time.Now().Before(r.until) }
 
 // TestQueue_Pause: turns pause for a limited time while raft is behind. Reads do
 // not wait for a leader, because they may be those of a voter.

@@ -23,10 +23,6 @@ import (
 // clients would only change places, and each move costs a new connection.
 const overloadedStallTime = 10 * time.Second
 
-// overloadedElectionTime is how long an overloaded node has no leader before it
-// assumes an election.
-const overloadedElectionTime = 500 * time.Millisecond
-
 // errStalled sends a client to another node. Its text names no nodes, because
 // unauthenticated clients can receive it.
 var errStalled = fmt.Errorf("%w: this node is cut off from the leader, or lags behind; continue on another node",
@@ -47,25 +43,27 @@ func (s *Service) updateStall() {
 	electing := !stalled && s.isElecting()
 	wasStalled := s.stalled.Swap(stalled)
 	wasElecting := s.electing.Swap(electing)
-	if (stalled && !wasStalled) || electing != wasElecting {
+	switch {
+	case stalled && !wasStalled, electing && !wasElecting:
 		s.options.Hub.WakeAll()
+	case wasElecting && !electing:
+		// All waiting changes at once would keep the new leader from its first commit.
+		s.options.Hub.WakeAllInTurns()
 	}
 }
 
 // isElecting reports whether the clients should wait for a leader. On an
 // overloaded node, the votes that would show an election time out until the
-// clients wait.
+// clients wait, so such a node assumes one from the loss of its leader until the
+// first commit of the next one.
 func (s *Service) isElecting() bool {
-	replica := s.options.Replica
 	switch {
 	case s.Draining(): // the application's calls must fail, so that its process can end
 		return false
 	case s.options.IsElecting != nil && s.options.IsElecting():
 		return true
-	case replica.Leader() != "": // LeaderlessFor also counts the time in which the disk hangs
-		return false
 	default:
-		return replica.LeaderlessFor() >= overloadedElectionTime && s.lacksOnlyCPU()
+		return !s.options.Replica.HasWorkingLeader() && s.lacksOnlyCPU()
 	}
 }
 

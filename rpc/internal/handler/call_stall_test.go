@@ -20,7 +20,7 @@ type leaderlessReplica struct {
 	leader string
 }
 
-func (r leaderlessReplica) Leader() string { return r.leader }
+func (r leaderlessReplica) HasWorkingLeader() bool { return r.leader != "" }
 
 func (leaderlessReplica) LeaderlessFor() time.Duration { return time.Second }
 

@@ -197,12 +197,7 @@ func (r *fakeReplica) Now() time.Time { return time.Now() }
 
 func (r *fakeReplica) Clock() (wall, now time.Time) { return time.Now(), time.Now() }
 
-func (r *fakeReplica) Leader() string {
-	if r.LeaderlessFor() > 0 {
-		return ""
-	}
-	return "leader"
-}
+func (r *fakeReplica) HasWorkingLeader() bool { return r.LeaderlessFor() == 0 }
 
 func (r *fakeReplica) LeaderlessFor() time.Duration {
 	r.mu.Lock()

@@ -77,8 +77,9 @@ type Replica interface {
 	// Unlike Now, that time does not stand still while the log is far ahead.
 	Clock() (wall, now time.Time)
 
-	// Leader returns the ID of the leader, or "" if the node knows none.
-	Leader() string
+	// HasWorkingLeader reports whether the node knows a leader that has committed
+	// an entry since its election.
+	HasWorkingLeader() bool
 
 	// LeaderlessFor returns how long this node has been without a leader, or 0
 	// if the node knows a leader.

@@ -261,7 +261,7 @@ export type SubscribeResponse = Message<"raftchat.v1.SubscribeResponse"> & {
   /**
    * The cluster is electing a leader, so no node can make changes. Stay with
    * this node, and hold back changes and signals until a frame lacks this field,
-   * or the stream ends. The node sends such a frame as soon as it knows a leader.
+   * or the stream ends. The node sends such a frame when a new leader works.
    * Only set in frames without events.
    *
    * @generated from field: bool electing = 6;
