@@ -192,6 +192,7 @@ func (l *endpointList) noteDrain(conn *connection, err error) {
 	if !errors.Is(err, chaterr.ErrDraining) {
 		return
 	}
+	signal(l.drained)
 
 	l.mu.Lock()
 	defer l.mu.Unlock()

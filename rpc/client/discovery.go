@@ -37,20 +37,22 @@ func (c *Client) discoverNodes() {
 		timer := time.NewTimer(discoveryInterval/2 + rand.N(discoveryInterval))
 		select {
 		case <-c.endpoints.failed:
+			c.delayDiscovery()
 		case <-timer.C:
 		case <-c.ctx.Done():
 		}
 		timer.Stop()
 
-		// The first request is sent immediately, because a node that is
-		// shutting down knows its successors and cannot be asked later. It uses
-		// only open connections, because the calls that have failed connect to
-		// another node anyway. The next request can use that connection.
+		// The first request uses only open connections, because the calls that
+		// have failed connect to another node anyway. The next request can use
+		// that connection.
 		for retries := 0; ; retries++ {
+			wasElecting := c.endpoints.election.IsRunning()
 			c.endpoints.election.Wait(c.ctx) // until then, no node is ready
 
-			// A slow cluster gets only the requests of an idle client.
-			isSlow := c.endpoints.policy.IsSlow()
+			// A slow cluster gets only the requests of an idle client. After an
+			// election, it first needs its time for the changes that have waited.
+			isSlow := wasElecting || c.endpoints.policy.IsSlow()
 			if isSlow {
 				sleepContext(c.ctx, discoveryInterval/2)
 			}
@@ -64,6 +66,17 @@ func (c *Client) discoverNodes() {
 			}
 		}
 		sleepContext(c.ctx, minDiscoveryBackoff)
+	}
+}
+
+// delayDiscovery waits after a failure. The clients of a cluster notice the loss
+// of its leader together, and must learn of the election before they all ask. But
+// a node that drains knows its successors, and cannot be asked later.
+func (c *Client) delayDiscovery() {
+	select {
+	case <-time.After(minDiscoveryBackoff/2 + rand.N(minDiscoveryBackoff)):
+	case <-c.endpoints.drained:
+	case <-c.ctx.Done():
 	}
 }
 

@@ -3,12 +3,14 @@ package client
 import (
 	"context"
 	"errors"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/alecthomas/assert/v2"
 
+	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/internal/dev/must"
 	"example.com/chat/rpc/chatpb"
 	"example.com/chat/rpc/internal/retry"
@@ -95,4 +97,107 @@ func TestElection_ReadsAndDeadlines(t *testing.T) {
 		}
 		assert.Equal(t, 1, countCalls(a))
 	})
+}
+
+// The node that announces the end has a leader, and all its clients send now.
+func TestElection_End(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cl, a, b, rest := subscribeDuringElection(t)
+		a.send = func(context.Context, *chatpb.SendRequest) (*chatpb.SendResponse, error) {
+			time.Sleep(2 * retry.MinTimeout)
+			return &chatpb.SendResponse{}, nil
+		}
+		must.Do(cl.endpoints.prefer(b.addr)) // as after a failure at a
+
+		time.Sleep(retry.MinTimeout)
+		rest <- func(s subscribeServer) error { return sendFrames(nil, messageFrame(1, 0))(0, nil, s) }
+		synctest.Wait()
+
+		assert.NoError(t, cl.SendSignal(t.Context(), ToRoom("r1"), "typing", nil))
+		assert.NoError(t, trySend(t.Context(), cl))
+		assert.Equal(t, 1, countCalls(a))
+		assert.Equal(t, 0, countCalls(b))
+	})
+}
+
+// A client that has lost its node drops signals until another node has told it
+// whether the cluster elects.
+func TestElection_Suspected(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newFakeCluster(t)
+		a := c.startNode("a:1")
+		b := c.startNode("b:1")
+		a.subscribe = sendFrames(nil, messageFrame(1, 0))
+		b.subscribe = sendFrames(nil, messageFrame(1, 0))
+		cl := c.newClient(a, b)
+		must.Get(cl.Subscribe(t.Context(), SubscribeOptions{}))
+
+		a.kill()
+		synctest.Wait()
+		assert.NoError(t, cl.SendSignal(t.Context(), ToRoom("r1"), "typing", nil))
+		assert.Equal(t, 0, countCalls(b))
+
+		time.Sleep(2 * resumeJitter)
+		assert.NoError(t, cl.SendSignal(t.Context(), ToRoom("r1"), "typing", nil))
+		assert.Equal(t, 1, countCalls(b))
+	})
+}
+
+// A rejection for lack of a leader causes no immediate request for the nodes. A
+// drain does.
+func TestElection_Discovery(t *testing.T) {
+	for rejection, isImmediate := range map[error]bool{chaterr.ErrNoLeader: false, chaterr.ErrDraining: true} {
+		synctest.Test(t, func(t *testing.T) {
+			c := newFakeCluster(t)
+			a := c.startNode("a:1")
+			a.send = func(context.Context, *chatpb.SendRequest) (*chatpb.SendResponse, error) {
+				return nil, wireError(rejection)
+			}
+			var requests atomic.Int32
+			a.getStatus = func(context.Context) (*chatpb.GetStatusResponse, error) {
+				requests.Add(1)
+				return newStatus(true), nil
+			}
+			cl := c.newClient(a)
+			synctest.Wait()
+			requests.Store(0)
+
+			ctx, cancel := context.WithTimeout(t.Context(), minDiscoveryBackoff/4)
+			defer cancel()
+			assert.Error(t, trySend(ctx, cl))
+			assert.Equal(t, isImmediate, requests.Load() > 0, "after %v", rejection)
+
+			time.Sleep(2 * minDiscoveryBackoff)
+			assert.Equal(t, 1, requests.Load())
+		})
+	}
+}
+
+// Behind a proxy, a new send stream may reach another node. At a node, it would
+// only add to the overload.
+func TestElection_TimeoutKeepsSendStream(t *testing.T) {
+	for _, isNode := range []bool{true, false} {
+		synctest.Test(t, func(t *testing.T) {
+			c := newFakeCluster(t)
+			a := c.startNode("a:1")
+			var attempts atomic.Int32
+			a.send = func(context.Context, *chatpb.SendRequest) (*chatpb.SendResponse, error) {
+				if attempts.Add(1) == 2 {
+					time.Sleep(retry.MinTimeout + retry.MinBackoff/2)
+				}
+				return &chatpb.SendResponse{}, nil
+			}
+			cl := c.newClient(a)
+			if isNode {
+				cl.endpoints.update([]string{a.addr}, nil, false)
+			}
+			assert.NoError(t, trySend(t.Context(), cl))
+			stream := cl.endpoints.endpoints[0].conn.sendStream
+
+			ctx, cancel := context.WithTimeout(t.Context(), retry.MinTimeout+retry.MinBackoff/2)
+			defer cancel()
+			assert.Error(t, trySend(ctx, cl))
+			assert.Equal(t, isNode, stream.acceptsSends())
+		})
+	}
 }

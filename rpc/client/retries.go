@@ -29,8 +29,8 @@ const (
 // attempt, and must end when the client is closed.
 //
 // No attempt begins after the end of ctx, and the error then matches that of
-// ctx, wherever the call was waiting. While the cluster is slow or elects, a
-// signal is dropped: the result is zero, and there is no error.
+// ctx, wherever the call was waiting. While the cluster is slow or may be
+// electing, a signal is dropped: the result is zero, and there is no error.
 func tryNodes[A any](ctx context.Context, c *Client, req proto.Message,
 	try func(ctx context.Context, a attempt) attemptResult[A]) (A, error) {
 	var zero A
@@ -406,7 +406,7 @@ func (r *retries) giveUpError(lastErr error) error {
 // drops reports whether the client drops a request instead of sending it.
 func (c *Client) drops(kind methodkind.Kind) bool {
 	endpoints := &c.endpoints
-	return kind.IsSignal() && (endpoints.policy.IsSlow() || endpoints.election.IsRunning()) && c.ctx.Err() == nil
+	return kind.IsSignal() && (endpoints.policy.IsSlow() || endpoints.election.IsPossible()) && c.ctx.Err() == nil
 }
 
 // needsSession reports whether a request acts as the user of its token. The

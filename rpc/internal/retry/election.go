@@ -17,6 +17,8 @@ type Election struct {
 	mu    sync.Mutex    // guards the fields below
 	ended chan struct{} // nil unless a node elects
 	timer *time.Timer   // ends the election if the frames stop
+
+	suspectedUntil time.Time
 }
 
 // Record takes the field electing of a frame, or false at the end of a stream.
@@ -24,6 +26,7 @@ func (e *Election) Record(isElecting bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 
+	e.suspectedUntil = time.Time{}
 	switch {
 	case isElecting && e.ended == nil:
 		e.ended = make(chan struct{})
@@ -42,6 +45,22 @@ func (e *Election) IsRunning() bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	return e.ended != nil
+}
+
+// Suspect records that a stream has broken, perhaps together with the leader.
+// The next frame tells.
+func (e *Election) Suspect() {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.suspectedUntil = time.Now().Add(frameLifetime)
+}
+
+// IsPossible reports whether the cluster elects, or the client has lost the node
+// that would say so.
+func (e *Election) IsPossible() bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.ended != nil || time.Now().Before(e.suspectedUntil)
 }
 
 // Wait returns true when the election is over, or false if ctx is done first.

@@ -94,6 +94,14 @@ func (p *Policy) RecordResponse(d time.Duration) {
 	p.learnLocked(max(4*d, p.timeoutLocked()/2), d >= SlowResponse)
 }
 
+// RecordElection learns from the time for which an election has held the changes
+// back. All clients send theirs afterwards, so the responses will be as slow.
+func (p *Policy) RecordElection(d time.Duration) {
+	if d >= SlowResponse {
+		p.RecordResponse(d)
+	}
+}
+
 // RecordTimeout learns that a node has not responded within a time.
 func (p *Policy) RecordTimeout(expired time.Duration) {
 	p.mu.Lock()

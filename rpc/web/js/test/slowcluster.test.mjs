@@ -547,6 +547,30 @@ test("changes wait for the end of an election, and reads do not", async (t) => {
   assert.ok(!page.lacksLeader);
 });
 
+test("the changes after a long election get more time, and no signals compete", async (t) => {
+  const cluster = new Cluster(t, 3);
+  const { page, node } = await beginElection(cluster);
+  node.frame = heartbeat;
+  await cluster.until(() => !page.lacksLeader);
+  assert.ok(!(await cluster.signalArrives(page)));
+
+  await cluster.sendSlowly(page, 4_000);
+  assert.deepEqual(cluster.takeLoad(), { ...noLoad, socketCalls: 1 });
+});
+
+test("a page that has lost its node drops signals until the next frame", async (t) => {
+  const cluster = new Cluster(t, 3);
+  const { page, node } = await cluster.openLivePage();
+  for (const socket of node.openSockets) socket.onerror();
+  await cluster.until(() => !page.isLive);
+  await cluster.finish(page.sendSignal({ name: "typing" }));
+  const { socketCalls, httpCalls } = cluster.takeLoad();
+  assert.equal(socketCalls + httpCalls, 0);
+
+  await cluster.until(() => page.isLive);
+  assert.ok(await cluster.signalArrives(page));
+});
+
 test("changes leave a node that freezes during an election", async (t) => {
   const cluster = new Cluster(t, 3);
   const { page, node } = await beginElection(cluster);

@@ -14,5 +14,5 @@
   marked: MIT
   temml: MIT
 */
-import "./ui/chunk-NZPANV5I.js";
-export * from "./ui/index-7KYOJLEY.js";
+import "./ui/chunk-Q4Y2YA6W.js";
+export * from "./ui/index-J67YUNSN.js";

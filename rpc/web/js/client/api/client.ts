@@ -280,6 +280,15 @@ export class Client {
     return isRunning || blocksChanges;
   }
 
+  /**
+   * waitForElection returns when no node says that the cluster elects.
+   *
+   * @internal
+   */
+  waitForElection(): Promise<void> {
+    return this.#session.election.wait();
+  }
+
   /** The absolute URLs of {@link Options.endpoints}. */
   get endpoints(): readonly string[] {
     return this.#endpoints;

@@ -147,7 +147,7 @@ export class ClusterFollower {
       onLive: (live) => this.#setLive(live),
       onError: (err) => this.#setError(err),
       onSignal: (s) => this.#applySignal(s),
-      onStream: () => this.#parts.memberMarkers.reload(this.#parts.store.watched),
+      onStream: () => void this.#reloadMarkers(),
     });
     this.#events.watchPresence(this.#presences.keys());
 
@@ -155,6 +155,15 @@ export class ClusterFollower {
       await this.#parts.tasks.run(() => this.#apply(event));
       this.#parts.store.notify(event);
     }
+  }
+
+  /**
+   * #reloadMarkers reads the markers that have moved before a new stream. All pages
+   * of a failed leader have one, and their reads would delay the election.
+   */
+  async #reloadMarkers() {
+    await this.#client.waitForElection();
+    this.#parts.memberMarkers.reload(this.#parts.store.watched);
   }
 
   #apply(event: Event) {

@@ -1,4 +1,5 @@
 import { untilAborted } from "../base/abort.ts";
+import { steadyNow } from "../base/clock.ts";
 import { maxSilence, slowResponse } from "./retrypolicy.ts";
 
 /**
@@ -18,15 +19,27 @@ export class Election {
   #ended?: Promise<void>; // unset unless a node elects
   #end = () => {};
   #timer?: ReturnType<typeof setTimeout>;
+  #suspectedUntil = 0; // as in steadyNow
 
   /** Whether a node has said that the cluster elects. */
   get isRunning(): boolean {
     return !!this.#ended;
   }
 
+  /** Whether the cluster elects, or the client has lost the node that would say so. */
+  get isPossible(): boolean {
+    return this.isRunning || steadyNow() < this.#suspectedUntil;
+  }
+
+  /** suspect records that a stream has broken, perhaps with the leader. The next frame tells. */
+  suspect() {
+    this.#suspectedUntil = steadyNow() + frameLifetime;
+  }
+
   /** record takes the field electing of a frame, or false at the end of a stream. */
   record(isElecting: boolean) {
     clearTimeout(this.#timer);
+    this.#suspectedUntil = 0;
     if (isElecting) {
       this.#ended ??= new Promise((resolve) => (this.#end = resolve));
       this.#timer = setTimeout(() => this.record(false), frameLifetime);
@@ -37,7 +50,7 @@ export class Election {
   }
 
   /** wait returns when the election is over, and throws if signal aborts first. */
-  async wait(signal: AbortSignal) {
+  async wait(signal?: AbortSignal) {
     if (this.#ended) await untilAborted(this.#ended, signal);
   }
 }

@@ -60,7 +60,7 @@ export interface Call {
    */
   isHarmless?: boolean;
 
-  /** Whether the call fails with errDropped while the cluster is slow or elects. */
+  /** Whether the call fails with errDropped while the cluster is slow or may be electing. */
   isSignal?: boolean;
   replacesSession?: boolean;
 
@@ -145,7 +145,7 @@ export class Retries {
 
       if (this.#tokens) await this.#updateToken(this.#tokens);
       throwIfAborted(signal);
-      if (isSignal && (this.#endpoints.policy.isSlow || election.isRunning)) throw errDropped;
+      if (isSignal && (this.#endpoints.policy.isSlow || election.isPossible)) throw errDropped;
 
       const endpoint = this.#endpoints.pick(!this.#tried.size);
       this.#tried.add(endpoint);

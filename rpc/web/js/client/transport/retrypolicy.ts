@@ -69,6 +69,14 @@ export class RetryPolicy {
     this.#learn(Math.max(4 * duration, this.timeout / 2), duration >= slowResponse);
   }
 
+  /**
+   * recordElection learns from the time for which an election has held the changes
+   * back. All clients send theirs afterwards, so the responses will be as slow.
+   */
+  recordElection(duration: number) {
+    if (duration >= slowResponse) this.recordResponse(duration);
+  }
+
   /** recordTimeout learns that a node has not responded within a time. */
   recordTimeout(expired: number) {
     this.#learn(Math.max(2 * expired, this.timeout), true);

@@ -1,5 +1,6 @@
 import { anySignal, throwIfAborted } from "../base/abort.ts";
 import type { SubscribeResponse } from "../../gen/raftchat/v1/event_pb.ts";
+import { steadyNow } from "../base/clock.ts";
 import type { Endpoint } from "./endpoints.ts";
 import { ChatError, maxDeniedTime, retryable, Streak, toFailure } from "../base/errors.ts";
 import { AttemptTokens, type TokenSource } from "./renewal.ts";
@@ -101,7 +102,8 @@ async function* readStreams(
     const { fields, changed } = o.request;
     const headers = t.session.headers(token);
     let hasFrames = false;
-    let isElecting = false; // in the last frame
+    let electionStart: number | undefined; // unset unless the last frame has told of one
+    let hasBroken = false;
     let cause: unknown;
     try {
       const attempt = { headers, signal: anySignal(o.signal, watchdog.signal, changed), watchdog };
@@ -110,7 +112,11 @@ async function* readStreams(
         t.endpoints.policy.recordSuccess(hasFrames); // Without a leader, a node soon ends a stream.
         t.endpoints.markWorking(endpoint);
         t.session.updateFromFrame(frame);
-        isElecting = frame.electing;
+        if (frame.electing) electionStart ??= steadyNow();
+        else if (electionStart !== undefined) {
+          t.endpoints.policy.recordElection(steadyNow() - electionStart);
+          electionStart = undefined;
+        }
         accepted = true;
         leaderless = undefined;
         limited.update(false);
@@ -151,14 +157,17 @@ async function* readStreams(
         if (deniedTime >= maxDeniedTime) throw error;
       }
 
+      hasBroken = hasFrames && !watchdog.timedOut && !failure.byChat;
       if (hasFrames && error.reason === "NO_LEADER") leaderless = endpoint;
       if (!hasFrames) t.endpoints.learnFromFailure(watchdog, failure);
       t.endpoints.markFailed(endpoint, watchdog, failure);
     } finally {
       endpoint.watchdogs.delete(watchdog);
       watchdog.stop();
-      if (isElecting) t.session.election.record(false);
+      if (electionStart !== undefined) t.session.election.record(false);
     }
+
+    if (hasBroken) t.session.election.suspect();
 
     // A node without a leader still responds, so the subscription remains live
     // while it tries each other node once.
