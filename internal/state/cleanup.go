@@ -301,7 +301,7 @@ func (t *tx) cleanAccount(c *CleanAccount) *Result {
 		hidePrefix(c.Account), allListsPrefix(c.Account), followerPrefix(c.Account), followedPrefix(c.Account),
 	}
 	for _, prefix := range prefixes {
-		t.scanPrefix(prefix, func(k, _ []byte) bool {
+		t.scanRemaining(prefix, func(k []byte) bool {
 			t.remove(append([]byte(nil), k...))
 			if k[0] == keyFollower {
 				thread := parseFollowerKey(k)
@@ -322,6 +322,7 @@ func (t *tx) cleanAccount(c *CleanAccount) *Result {
 		t.removeAll(accountEventPrefix(c.Account))
 		t.leavePool(c.Account)
 		t.remove(erasedAccountKey(c.Account))
+		t.cache.listStarts.forget(prefixes...)
 	}
 	return &Result{Account: c.Account}
 }

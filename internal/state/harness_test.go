@@ -75,7 +75,11 @@ func atLevels(t *testing.T, level uint32, test func(h *harness, hasLevel bool)) 
 
 func newHarnessAt(t testing.TB, level uint32) *harness {
 	t.Helper()
-	db := openDB(t)
+	return newHarnessOn(t, openDB(t), level)
+}
+
+func newHarnessOn(t testing.TB, db *pebble.DB, level uint32) *harness {
+	t.Helper()
 	s, err := Open(db, CurrentLevel)
 	assert.NoError(t, err)
 

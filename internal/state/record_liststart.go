@@ -43,9 +43,20 @@ func (l listStarts) index(prefix []byte) int {
 	return slices.IndexFunc(l, func(list listStart) bool { return bytes.Equal(list.prefix, prefix) })
 }
 
-// firstRemainingIDs is firstIDs for a list that commands remove from the front.
-// The last of these commands must call [listStarts.forget].
+// firstRemainingIDs is firstIDs for a list that commands remove from the front;
+// see scanRemaining.
 func (t *tx) firstRemainingIDs(prefix []byte, limit int) (ids []uint64) {
+	t.scanRemaining(prefix, func(k []byte) bool {
+		ids = append(ids, lastNumber(k))
+		return len(ids) < limit
+	})
+	return ids
+}
+
+// scanRemaining is scanPrefix for a list that commands remove from the front.
+// If f stops the scan, the list counts as long, and its start is remembered.
+// The last of these commands must call [listStarts.forget].
+func (t *tx) scanRemaining(prefix []byte, f func(k []byte) bool) {
 	starts := &t.cache.listStarts
 	i := starts.index(prefix)
 	lower := prefix
@@ -53,27 +64,28 @@ func (t *tx) firstRemainingIDs(prefix []byte, limit int) (ids []uint64) {
 		lower = (*starts)[i].start
 	}
 
+	upper := prefixEnd(prefix)
+	if bytes.Equal(lower, upper) {
+		return
+	}
+
 	// The command may still be rejected, so the next scan begins at the first
 	// record of this one, and not after the last.
-	upper := prefixEnd(prefix)
 	first := upper
-	if bytes.Equal(lower, upper) {
-		return nil
-	}
+	isLong := false
 	t.scan(lower, upper, func(k, _ []byte) bool {
-		if len(ids) == 0 {
+		if bytes.Compare(k, first) < 0 {
 			first = bytes.Clone(k)
 		}
-		ids = append(ids, lastNumber(k))
-		return len(ids) < limit
+		isLong = !f(k)
+		return !isLong
 	})
 
 	switch {
 	case t.err != nil:
 	case i >= 0:
 		(*starts)[i].start = first
-	case len(ids) == limit && len(*starts) < maxListStarts:
+	case isLong && len(*starts) < maxListStarts:
 		*starts = append(*starts, listStart{bytes.Clone(prefix), first})
 	}
-	return ids
 }

@@ -1,0 +1,129 @@
+package state
+
+import (
+	"slices"
+	"sync/atomic"
+	"testing"
+
+	"github.com/alecthomas/assert/v2"
+	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"example.com/chat/internal/dev/must"
+)
+
+// longCleanup is a cleanup that removes a list in many steps.
+type longCleanup struct {
+	name     string
+	stepSize int
+
+	// begin writes a list of n records, and makes it obsolete. step removes a
+	// part of the list, and reports whether further steps are needed.
+	begin func(h *harness, n int) (step func() (more bool))
+}
+
+var longCleanups = []longCleanup{
+	{"erased account", maxCleanup, beginErasure},
+	{"reactions of a banned user", maxRevoked, beginBan},
+}
+
+// TestCleanup_DeletedKeys: the store keeps the keys that a cleanup has deleted.
+// If each step passed them again, the cleanup would take quadratic time.
+func TestCleanup_DeletedKeys(t *testing.T) {
+	for _, c := range longCleanups {
+		t.Run(c.name, func(t *testing.T) {
+			var passedKeys atomic.Int64
+			h := newHarnessOn(t, openCountingDB(t, &passedKeys), CurrentLevel)
+			step := c.begin(h, 22*c.stepSize)
+
+			var costs []int64
+			for more := true; more; {
+				passedKeys.Store(0)
+				more = step()
+				costs = append(costs, passedKeys.Load())
+			}
+
+			// Lookups count too, and cost a little more with each new memtable,
+			// so the limit allows for half of the deleted keys.
+			const early, late = 1, 20
+			deletedBetween := int64((late - early) * c.stepSize)
+			isLinear := costs[early] > 0 && costs[late]-costs[early] < deletedBetween/2
+			assert.True(t, isLinear, "the steps pass %v keys", costs)
+			assert.Equal(t, 0, len(h.state.cache.listStarts))
+		})
+	}
+}
+
+// openCountingDB returns a store that counts its comparisons for equality. An
+// iterator makes one for each key that it passes, also for a deleted key.
+func openCountingDB(t *testing.T, count *atomic.Int64) *pebble.DB {
+	comparer := *pebble.DefaultComparer
+	comparer.Equal = func(a, b []byte) bool {
+		count.Add(1)
+		return pebble.DefaultComparer.Equal(a, b)
+	}
+
+	db := must.Get(pebble.Open("", &pebble.Options{
+		FS:           vfs.NewMem(),
+		DisableWAL:   true,
+		Logger:       quietLogger{},
+		Comparer:     &comparer,
+		MemTableSize: 64 << 20, // a flush would count too
+	}))
+	t.Cleanup(func() { assert.NoError(t, db.Close()) })
+	return db
+}
+
+// mustApplyAll applies commands that must not be rejected, in few entries.
+func (h *harness) mustApplyAll(commands []*Command) {
+	h.t.Helper()
+	for entry := range slices.Chunk(commands, 500) {
+		for _, r := range h.applyEntry(entry...) {
+			assert.NoError(h.t, Err(r))
+		}
+	}
+}
+
+// addFullRoom returns a public room with n messages of its owner, and a member.
+func (h *harness) addFullRoom(n int) (room uint64, member Actor) {
+	owner := h.addUser("owner")
+	member = h.addUser("member")
+	room = h.mustApply(owner, &CreateRoom{Name: "room"}).Room
+	h.mustApply(member, &JoinRoom{Room: room})
+
+	send := h.newCommand(owner, nil, &SendMessage{Target: ToRoom(room), Text: "x"})
+	h.mustApplyAll(slices.Repeat([]*Command{send}, n))
+	return room, member
+}
+
+func beginErasure(h *harness, n int) func() bool {
+	room, member := h.addFullRoom(n)
+	seqs := make([]uint64, n)
+	for i := range seqs {
+		seqs[i] = uint64(i + 1)
+	}
+	for part := range slices.Chunk(seqs, MaxHide) {
+		h.mustApply(member, &HideMessages{Room: room, Seqs: part})
+	}
+	h.mustApply(member, &DeleteAccount{PasswordVersion: 1, Erase: true})
+
+	return func() bool {
+		h.mustApply(Actor{}, &CleanAccount{Account: member.Account})
+		return must.Get(h.newView().IsBeingErased(member.Account))
+	}
+}
+
+func beginBan(h *harness, n int) func() bool {
+	room, member := h.addFullRoom(n)
+	var reactions []*Command
+	for seq := range uint64(n) {
+		reactions = append(reactions, h.newCommand(member, nil, &React{Room: room, Seq: seq + 1, Key: "x"}))
+	}
+	h.mustApplyAll(reactions)
+	h.mustApply(Actor{}, &AdminSetRole{Room: room, Name: "member", Role: RoleBanned})
+
+	return func() bool {
+		h.mustApply(Actor{}, &CleanRevocation{Room: room, Account: member.Account})
+		return h.newView().has(revocationKey(room, member.Account))
+	}
+}
