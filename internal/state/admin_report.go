@@ -219,10 +219,10 @@ func (t *tx) deleteReports(c *DeleteReports) *Result {
 }
 
 // ExpiredReports returns the IDs of reports that have expired at nowMS, as many
-// as one [DeleteReports] command should contain. nowMS may be later than log
-// time.
-func (v *View) ExpiredReports(nowMS int64) (reports []uint64, err error) {
-	v.scanPrefix(kindPrefix(keyReport), func(k, value []byte) bool {
+// as one [DeleteReports] command should contain. Only IDs greater than above
+// count. nowMS may be later than log time.
+func (v *View) ExpiredReports(nowMS int64, above uint64) (reports []uint64, err error) {
+	v.scan(keyAfter(reportKey(above)), kindEnd(keyReport), func(k, value []byte) bool {
 		var rec fsmpb.Report
 		if !v.decode(k, value, &rec) || !isOlder(rec.TimeMs, nowMS, reportLifetime.Milliseconds()) {
 			return false

@@ -111,7 +111,7 @@ func TestDeleteReports(t *testing.T) {
 	h.mustApply(alice, &ReportMessage{Room: room, Seq: 1})
 
 	for _, c := range []struct{ days, want int }{{30, 3}, {31, 0}} {
-		expired, err := h.newView().ExpiredReports(h.nowMS + int64(c.days)*dayMS)
+		expired, err := h.newView().ExpiredReports(h.nowMS+int64(c.days)*dayMS, 0)
 		h.mustApply(Actor{}, &DeleteReports{Reports: expired})
 		if got := h.countRecords(keyReport) + h.countRecords(keyList); got != c.want || err != nil {
 			t.Errorf("%d records after %d days, %v, want %d", got, c.days, err, c.want)

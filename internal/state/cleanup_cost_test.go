@@ -1,6 +1,7 @@
 package state
 
 import (
+	"fmt"
 	"slices"
 	"sync/atomic"
 	"testing"
@@ -25,6 +26,9 @@ type longCleanup struct {
 var longCleanups = []longCleanup{
 	{"erased account", maxCleanup, beginErasure},
 	{"reactions of a banned user", maxRevoked, beginBan},
+	{"queued files", MaxFileIDs, beginFileDeletion},
+	{"unused uploads", MaxFileIDs, beginUploadExpiry},
+	{"reports", maxReportsPerStep, beginReportExpiry},
 }
 
 // TestCleanup_DeletedKeys: the store keeps the keys that a cleanup has deleted.
@@ -125,5 +129,66 @@ func beginBan(h *harness, n int) func() bool {
 	return func() bool {
 		h.mustApply(Actor{}, &CleanRevocation{Room: room, Account: member.Account})
 		return h.newView().has(revocationKey(room, member.Account))
+	}
+}
+
+func beginFileDeletion(h *harness, n int) func() bool {
+	for range n / MaxFileIDs {
+		ids := make([]string, MaxFileIDs)
+		for i := range ids {
+			ids[i] = h.newFileID()
+		}
+		h.mustApply(Actor{}, &QueueOrphanFiles{Ids: ids})
+	}
+	h.nowMS += RestoreGrace.Milliseconds() + 1
+
+	var page FilePage
+	return func() bool {
+		page = must.Get(h.newView().DeletableFiles(h.nowMS, h.nowMS, page))
+		h.mustApply(Actor{}, &ForgetFiles{Ids: page.IDs})
+		return len(page.IDs) > 0
+	}
+}
+
+func beginUploadExpiry(h *harness, n int) func() bool {
+	var user Actor
+	var uploads []*Command
+	for i := range n {
+		if i%MaxUnusedFiles == 0 {
+			user = h.addUser(fmt.Sprint("user", i))
+		}
+		uploads = append(uploads, h.newCommand(user, nil, &ReserveFile{Id: h.newFileID()}))
+	}
+	h.mustApplyAll(uploads)
+	h.nowMS += UploadLifetime.Milliseconds() + 1
+
+	var page FilePage
+	return func() bool {
+		page = must.Get(h.newView().ExpiredUploads(h.nowMS, page))
+		h.mustApply(Actor{}, &AbandonFiles{Ids: page.IDs})
+		return len(page.IDs) > 0
+	}
+}
+
+func beginReportExpiry(h *harness, n int) func() bool {
+	room, _ := h.addFullRoom(1)
+	for i := range n / MaxReportsPerDay {
+		user := h.addUser(fmt.Sprint("user", i))
+		h.mustApply(user, &JoinRoom{Room: room})
+		report := h.newCommand(user, nil, &ReportMessage{Room: room, Seq: 1})
+		h.mustApplyAll(slices.Repeat([]*Command{report}, MaxReportsPerDay))
+	}
+	h.nowMS += reportLifetime.Milliseconds() + 1
+
+	var last uint64
+	return func() bool {
+		reports := must.Get(h.newView().ExpiredReports(h.nowMS, last))
+		if len(reports) == 0 {
+			return false
+		}
+
+		h.mustApply(Actor{}, &DeleteReports{Reports: reports})
+		last = reports[len(reports)-1]
+		return true
 	}
 }

@@ -59,8 +59,9 @@ func (h *harness) checkAccess(account uint64, id string, want FileAccess) {
 func (h *harness) checkDeletable(want ...string) {
 	h.t.Helper()
 	h.checkUsage()
-	if got, err := h.newView().DeletableFiles(h.nowMS+1, h.nowMS, nil); err != nil || !slices.Equal(got, want) {
-		h.t.Errorf("the deletable files are %v, %v, want %v", got, err, want)
+	got, err := h.newView().DeletableFiles(h.nowMS+1, h.nowMS, FilePage{})
+	if err != nil || !slices.Equal(got.IDs, want) {
+		h.t.Errorf("the deletable files are %v, %v, want %v", got.IDs, err, want)
 	}
 }
 
@@ -407,10 +408,11 @@ func TestFile_UnusedUploads(t *testing.T) {
 	h.checkRejected(alice, nil, next, chaterr.ErrLimit)
 
 	h.nowMS += UploadLifetime.Milliseconds()
-	if ids, err := h.newView().ExpiredUploads(h.nowMS); len(ids) != 0 || err != nil {
-		t.Errorf("%d uploads expire too early, %v", len(ids), err)
+	if page, err := h.newView().ExpiredUploads(h.nowMS, FilePage{}); len(page.IDs) != 0 || err != nil {
+		t.Errorf("%d uploads expire too early, %v", len(page.IDs), err)
 	}
-	ids, err := h.newView().ExpiredUploads(h.nowMS + 1)
+	page, err := h.newView().ExpiredUploads(h.nowMS+1, FilePage{})
+	ids := page.IDs
 	if len(ids) != MaxFileIDs || err != nil {
 		t.Fatalf("%d uploads have expired, %v", len(ids), err)
 	}
@@ -467,8 +469,8 @@ func TestFile_TimeInFuture(t *testing.T) {
 	h.nowMS += 4 * RestoreGrace.Milliseconds()
 	id := h.upload(alice, "", 1)
 	assert.NoError(t, h.state.ResetForNewCluster(NewCluster{ID: "new", NowMS: now}))
-	if got, err := h.newView().ExpiredUploads(now); !slices.Equal(got, []string{id}) || err != nil {
-		t.Errorf("got %v, %v, want %s", got, err, id)
+	if got, err := h.newView().ExpiredUploads(now, FilePage{}); !slices.Equal(got.IDs, []string{id}) || err != nil {
+		t.Errorf("got %v, %v, want %s", got.IDs, err, id)
 	}
 }
 

@@ -1,6 +1,7 @@
 package state
 
 import (
+	"bytes"
 	"cmp"
 	"math"
 	"slices"
@@ -129,45 +130,65 @@ func (v *View) seesRoom(account, room uint64) bool {
 	return isManaged(rec) && (account == Host || v.activeAccount(account).GetOperator())
 }
 
-// ExpiredUploads returns the IDs of uploads that have expired at nowMS, as many
-// as one [AbandonFiles] may contain. nowMS may be later than log time.
-func (v *View) ExpiredUploads(nowMS int64) ([]string, error) {
-	return v.filesBefore(listUnusedFiles, nowMS-UploadLifetime.Milliseconds(), nowMS, nil), v.err
+// FilePage is a part of a list of files, for one command.
+type FilePage struct {
+	IDs     []string // at most MaxFileIDs; empty at the end of the list
+	lastKey []byte   // in the list
 }
 
-// DeletableFiles returns the IDs of queued files that no state since oldestMS
-// needs, as many as one [ForgetFiles] may contain. oldestMS is the earliest
-// time to which a restore can go back. Soon after a restore, a file also
-// waits for [RestoreGrace], unless it is a failed upload, which no cluster has
-// ever needed. nowMS may be later than log time. The IDs in skip are left out.
-func (v *View) DeletableFiles(oldestMS, nowMS int64, skip map[string]bool) ([]string, error) {
+// ExpiredUploads returns the next uploads that have expired at nowMS, for
+// [AbandonFiles]. nowMS may be later than log time. previous is the result of
+// the previous call, and zero at first.
+func (v *View) ExpiredUploads(nowMS int64, previous FilePage) (FilePage, error) {
+	return v.filesBefore(listUnusedFiles, nowMS-UploadLifetime.Milliseconds(), nowMS, previous), v.err
+}
+
+// DeletableFiles returns the next queued files that no state since oldestMS
+// needs, for [ForgetFiles]. oldestMS is the earliest time to which a restore
+// can go back. Soon after a restore, a file also waits for [RestoreGrace],
+// unless it is a failed upload, which no cluster has ever needed. nowMS may be
+// later than log time. previous is the result of the previous call, and zero at
+// first.
+func (v *View) DeletableFiles(oldestMS, nowMS int64, previous FilePage) (FilePage, error) {
 	if !isOlder(v.meta.ResetTimeMs, nowMS, RestoreGrace.Milliseconds()) {
 		// Each file has its own wait, because a node without a volume restores
 		// at each start.
 		limitMS := min(oldestMS, nowMS-RestoreGrace.Milliseconds())
-		return v.appendFiles(nil, listQueuedFiles, 0, max(limitMS, 1), skip), v.err
+		page := FilePage{lastKey: previous.lastKey}
+		v.fillPage(&page, listQueuedFiles, 0, max(limitMS, 1))
+		return page, v.err
 	}
-	return v.filesBefore(listQueuedFiles, oldestMS, nowMS, skip), v.err
+	return v.filesBefore(listQueuedFiles, oldestMS, nowMS, previous), v.err
 }
 
-// filesBefore returns up to MaxFileIDs entries of a list of files whose times
-// are before a limit. As for isOlder, a time far after nowMS counts, too.
-func (v *View) filesBefore(list uint64, limitMS, nowMS int64, skip map[string]bool) []string {
+// filesBefore returns the next entries of a list of files whose times are
+// before a limit. As for isOlder, a time far after nowMS counts, too.
+func (v *View) filesBefore(list uint64, limitMS, nowMS int64, previous FilePage) FilePage {
 	futureMS := max(nowMS, v.meta.TimeMs) + 2*RestoreGrace.Milliseconds()
-	ids := v.appendFiles(nil, list, 0, limitMS, skip)
-	return v.appendFiles(ids, list, futureMS, math.MaxInt64, skip)
+	page := FilePage{lastKey: previous.lastKey}
+	v.fillPage(&page, list, 0, limitMS)
+	v.fillPage(&page, list, futureMS, math.MaxInt64)
+	return page
 }
 
-// appendFiles appends the entries of a list of files from fromMS up to, but not
-// including, endMS, while there are fewer than MaxFileIDs.
-func (v *View) appendFiles(ids []string, list uint64, fromMS, endMS int64, skip map[string]bool) []string {
-	v.scan(fileTimePrefix(list, max(fromMS, 0)), fileTimePrefix(list, max(endMS, 0)), func(k, _ []byte) bool {
-		if id := parseFileKey(k); len(ids) < MaxFileIDs && !skip[id] {
-			ids = append(ids, id)
-		}
-		return len(ids) < MaxFileIDs
+// fillPage adds the entries of a list of files from fromMS up to, but not
+// including, endMS. It continues after the page's last key, because a scan from
+// the start would pass the deleted keys of all earlier pages.
+func (v *View) fillPage(page *FilePage, list uint64, fromMS, endMS int64) {
+	lower := fileTimePrefix(list, max(fromMS, 0))
+	upper := fileTimePrefix(list, max(endMS, 0))
+	if bytes.Compare(page.lastKey, lower) >= 0 {
+		lower = keyAfter(page.lastKey)
+	}
+	if len(page.IDs) == MaxFileIDs || bytes.Compare(lower, upper) >= 0 {
+		return
+	}
+
+	v.scan(lower, upper, func(k, _ []byte) bool {
+		page.IDs = append(page.IDs, parseFileKey(k))
+		page.lastKey = bytes.Clone(k)
+		return len(page.IDs) < MaxFileIDs
 	})
-	return ids
 }
 
 // OrphanFiles returns those of some IDs that are valid and have no record.

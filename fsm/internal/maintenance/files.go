@@ -126,27 +126,29 @@ func (f *Files) deleteQueued(ctx context.Context) error {
 		oldest = now.Add(-time.Duration(w.WindowMs) * time.Millisecond)
 	}
 
-	failed := map[string]bool{}
-	readDeletable := func(v *state.View) ([]string, error) {
-		return v.DeletableFiles(oldest.UnixMilli(), now.UnixMilli(), failed)
+	readPageAfter := func(previous state.FilePage) (state.FilePage, error) {
+		return readState(f.cleanup, func(v *state.View) (state.FilePage, error) {
+			return v.DeletableFiles(oldest.UnixMilli(), now.UnixMilli(), previous)
+		})
 	}
-	ids, err := readState(f.cleanup, readDeletable)
+	page, err := readPageAfter(state.FilePage{})
 	// The bases count also without a window, which a restore may have lost.
-	if err == nil && len(ids) > 0 {
+	if err == nil && len(page.IDs) > 0 {
 		if oldest, err = f.limitByBases(ctx, oldest, now); err == nil {
-			ids, err = readState(f.cleanup, readDeletable)
+			page, err = readPageAfter(state.FilePage{})
 		}
 	}
 
 	var failure error // the first one
-	for err == nil && len(ids) > 0 && len(failed) < maxFailedDeletions {
+	failures := 0
+	for err == nil && len(page.IDs) > 0 && failures < maxFailedDeletions {
 		var deleted []string
-		for i, err := range f.deleteObjects(ctx, ids) {
+		for i, err := range f.deleteObjects(ctx, page.IDs) {
 			if err == nil {
-				deleted = append(deleted, ids[i])
+				deleted = append(deleted, page.IDs[i])
 				continue
 			}
-			failed[ids[i]] = true
+			failures++
 			failure = cmp.Or(failure, err)
 		}
 
@@ -154,7 +156,7 @@ func (f *Files) deleteQueued(ctx context.Context) error {
 			err = f.cleanup.propose(ctx, &state.ForgetFiles{Ids: deleted})
 		}
 		if err = cmp.Or(err, ctx.Err()); err == nil {
-			ids, err = readState(f.cleanup, readDeletable)
+			page, err = readPageAfter(page)
 		}
 	}
 	return cmp.Or(err, failure)

@@ -49,14 +49,17 @@ func (c *Cleanup) removeExpiredData(ctx context.Context) error {
 }
 
 func (c *Cleanup) deleteExpiredReports(ctx context.Context, now time.Time) error {
-	for {
-		reports, err := readState(c, func(v *state.View) ([]uint64, error) { return v.ExpiredReports(now.UnixMilli()) })
+	for last := uint64(0); ; {
+		reports, err := readState(c, func(v *state.View) ([]uint64, error) {
+			return v.ExpiredReports(now.UnixMilli(), last)
+		})
 		if err != nil || len(reports) == 0 {
 			return err
 		}
 		if err := c.propose(ctx, &state.DeleteReports{Reports: reports}); err != nil {
 			return err
 		}
+		last = reports[len(reports)-1]
 	}
 }
 
@@ -71,13 +74,16 @@ func (c *Cleanup) deleteExpiredGuests(ctx context.Context, now time.Time) error 
 }
 
 // abandonExpiredUploads queues the files that were not used in time.
-func (c *Cleanup) abandonExpiredUploads(ctx context.Context, now time.Time) error {
+func (c *Cleanup) abandonExpiredUploads(ctx context.Context, now time.Time) (err error) {
+	var page state.FilePage
 	for {
-		ids, err := readState(c, func(v *state.View) ([]string, error) { return v.ExpiredUploads(now.UnixMilli()) })
-		if err != nil || len(ids) == 0 {
+		page, err = readState(c, func(v *state.View) (state.FilePage, error) {
+			return v.ExpiredUploads(now.UnixMilli(), page)
+		})
+		if err != nil || len(page.IDs) == 0 {
 			return err
 		}
-		if err := c.propose(ctx, &state.AbandonFiles{Ids: ids}); err != nil {
+		if err := c.propose(ctx, &state.AbandonFiles{Ids: page.IDs}); err != nil {
 			return err
 		}
 	}
