@@ -52,6 +52,27 @@ func TestSearch_OlderRooms(t *testing.T) {
 	assert.Equal(t, countReads(10), countReads(100))
 }
 
+// TestSearch_FinishedRooms: a room that earlier pages have finished costs a page
+// the same number of reads, however many messages it has.
+func TestSearch_FinishedRooms(t *testing.T) {
+	countReads := func(messages int) (reads int) {
+		s := newTestState(t)
+		s.send(s.lobby, 2, "parcel")
+		s.send(s.createRoom("order"), messages, "letter")
+
+		v := s.openView()
+		secondPage := must.Get(ReadPage(v, s.newQuery("parcel"), Cursor{}, func(state.Message) bool { return false }))
+		v.StopWhen(func() error {
+			reads++
+			return nil
+		})
+		must.Get(ReadPage(v, s.newQuery("parcel"), secondPage, func(state.Message) bool { return true }))
+		return reads
+	}
+
+	assert.Equal(t, countReads(10), countReads(100))
+}
+
 // TestSearch_ResultsEqualList: a search returns the same messages as a list, also
 // those that it cannot keep in memory.
 func TestSearch_ResultsEqualList(t *testing.T) {

@@ -189,12 +189,7 @@ func (s *pageSearch) addRoom(room state.SearchRoom) {
 		room.FirstRoot = max(room.FirstRoot, firstRecent)
 	}
 
-	isTooNew := func(seq uint64) bool {
-		p, timeMS := s.view.SentAt(room.ID, seq)
-		wasSearched := s.from.isAfterRecent() && seq >= firstRecent && p.Index >= s.from.Since
-		return wasSearched || timeMS >= s.EndMS || SortKey{p, room.ID, seq, 0}.compare(s.from.Key) > 0
-	}
-	last := s.findStart(room, isTooNew)
+	last := s.findStart(room, firstRecent)
 
 	s.addMessages(source{SearchRoom: room}, last, firstStepSize)
 	s.addThreads(room, state.Roots{First: last + 1, Last: last}, minSkip)
@@ -203,7 +198,16 @@ func (s *pageSearch) addRoom(room state.SearchRoom) {
 // findStart returns the number of the last message of a room that is not too new
 // for the page. The cursor names that message in the room in which the previous
 // page ended, but a caller can forge it.
-func (s *pageSearch) findStart(room state.SearchRoom, isTooNew func(seq uint64) bool) uint64 {
+func (s *pageSearch) findStart(room state.SearchRoom, firstRecent uint64) uint64 {
+	wasSearched := func(seq uint64, p state.Position) bool {
+		wasInRecentGroup := s.from.isAfterRecent() && seq >= firstRecent && p.Index >= s.from.Since
+		return wasInRecentGroup || SortKey{p, room.ID, seq, 0}.compare(s.from.Key) > 0
+	}
+	isTooNew := func(seq uint64) bool {
+		p, timeMS := s.view.SentAt(room.ID, seq)
+		return wasSearched(seq, p) || timeMS >= s.EndMS
+	}
+
 	named := s.from.Key.Seq
 	isInRoom := s.from.Key.Room == room.ID && room.FirstRoot <= named && named < room.Last
 	switch {
@@ -211,6 +215,11 @@ func (s *pageSearch) findStart(room state.SearchRoom, isTooNew func(seq uint64) 
 		return named
 	case room.Last < room.FirstRoot || !isTooNew(room.Last):
 		return room.Last
+	}
+
+	// Each page returns to the rooms that earlier pages have finished.
+	if p, _ := s.view.SentAt(room.ID, room.FirstRoot); wasSearched(room.FirstRoot, p) {
+		return room.FirstRoot - 1
 	}
 
 	oldEnough := sort.Search(int(room.Last-room.FirstRoot), func(i int) bool {
