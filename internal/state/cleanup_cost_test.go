@@ -58,6 +58,41 @@ func TestCleanup_DeletedKeys(t *testing.T) {
 	}
 }
 
+// Members who leave in the order of their arrival each inherit the room first.
+func TestNextOwner_DeletedKeys(t *testing.T) {
+	const leaving = 200
+	var passedKeys atomic.Int64
+	h := newHarnessOn(t, openCountingDB(t, &passedKeys), CurrentLevel)
+	members := []Actor{h.addUser("owner")}
+	room := h.mustApply(members[0], &CreateRoom{Name: "room"}).Room
+
+	var joins []*Command
+	for i := range MaxMembersWithEvents + 2*leaving {
+		member := h.addUser(fmt.Sprint("user", i))
+		members = append(members, member)
+		joins = append(joins, h.newCommand(member, nil, &JoinRoom{Room: room}))
+	}
+	h.mustApplyAll(joins)
+
+	var costs []int64
+	for _, member := range members[:leaving] {
+		passedKeys.Store(0)
+		h.mustApply(member, &LeaveRoom{Room: room})
+		costs = append(costs, passedKeys.Load())
+	}
+	assert.True(t, costs[leaving-1]-costs[1] < leaving/2, "the departures pass %v keys", costs)
+	assert.Equal(t, members[leaving].Account, h.newView().room(room).GetOwner())
+}
+
+func TestListStarts_Full(t *testing.T) {
+	var starts listStarts
+	for room := range uint64(maxListStarts + 1) {
+		starts.add(listStart{prefix: rosterPrefix(room)})
+	}
+	assert.Equal(t, -1, starts.index(rosterPrefix(0)))
+	assert.Equal(t, maxListStarts-1, starts.index(rosterPrefix(maxListStarts)))
+}
+
 // openCountingDB returns a store that counts its comparisons for equality. An
 // iterator makes one for each key that it passes, also for a deleted key.
 func openCountingDB(t *testing.T, count *atomic.Int64) *pebble.DB {

@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// maxListStarts limits the work that listStarts adds to each write. Further lists
-// are read from their beginning until a place is free.
+// maxListStarts limits the work that listStarts adds to each write. A further
+// list takes the place of the oldest one, whose next scan begins at its prefix.
 const maxListStarts = 32
 
 // listStarts remembers where long lists begin while a cleanup removes them from
@@ -27,6 +27,13 @@ func (l listStarts) include(k []byte) {
 			l[i].start = bytes.Clone(k)
 		}
 	}
+}
+
+func (l *listStarts) add(list listStart) {
+	if len(*l) == maxListStarts {
+		*l = slices.Delete(*l, 0, 1)
+	}
+	*l = append(*l, list)
 }
 
 // forget frees the places of lists.
@@ -55,7 +62,7 @@ func (t *tx) firstRemainingIDs(prefix []byte, limit int) (ids []uint64) {
 
 // scanRemaining is scanPrefix for a list that commands remove from the front.
 // If f stops the scan, the list counts as long, and its start is remembered.
-// The last of these commands must call [listStarts.forget].
+// The last of these commands should call [listStarts.forget].
 func (t *tx) scanRemaining(prefix []byte, f func(k []byte) bool) {
 	starts := &t.cache.listStarts
 	i := starts.index(prefix)
@@ -85,7 +92,7 @@ func (t *tx) scanRemaining(prefix []byte, f func(k []byte) bool) {
 	case t.err != nil:
 	case i >= 0:
 		(*starts)[i].start = first
-	case isLong && len(*starts) < maxListStarts:
-		*starts = append(*starts, listStart{bytes.Clone(prefix), first})
+	case isLong:
+		starts.add(listStart{bytes.Clone(prefix), first})
 	}
 }
