@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -162,6 +163,46 @@ func TestElecting_OverloadedNodeAnnouncesAtOnce(t *testing.T) {
 		assert.True(t, must.Get(stream.Recv()).Electing)
 		assert.True(t, time.Since(start) <= 300*time.Millisecond, "announced after %v", time.Since(start))
 		assert.False(t, must.Get(stream.Recv()).Electing)
+	})
+}
+
+// A follower that receives no entries never learns of the first commit.
+func TestElecting_LaggingNodeEndsWait(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var faults networkFaults
+		c := chattest.New(t, 5, faults.option(), withOverload())
+		leader := c.Leader()
+		others := c.Others(leader)
+		lagging := others[3]
+		alice := c.Client("alice", others[0])
+		stream := subscribeAt(t, c, lagging, c.Client("bob"))
+
+		faults.smallInbound.Store(lagging.Addr)
+		defer faults.smallInbound.Store("")
+		must.Get(alice.Send(t.Context(), client.ToUser("alice"), client.Draft{Text: strings.Repeat("x", 3000)}))
+
+		start := time.Now()
+		leader.Kill()
+		assert.True(t, must.Get(stream.Recv()).Electing)
+		assert.False(t, must.Get(stream.Recv()).Electing)
+		assert.True(t, time.Since(start) < 3*time.Second, "the wait has ended after %v", time.Since(start))
+	})
+}
+
+// An overloaded leader whose entries do not arrive gives way later than another.
+func TestElecting_OverloadedLeaderIsPatient(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := chattest.New(t, 3, withOverload())
+		leader := c.Leader()
+		followers := c.Others(leader)
+		alice := c.Client("alice", leader)
+		term := leader.Status().Term
+
+		setSyncTime(5*time.Second, followers...)
+		defer setSyncTime(0, followers...)
+		must.Get(alice.Send(within(t, time.Minute), client.ToUser("alice"), client.Draft{Text: "hello"}))
+		assert.Equal(t, term, leader.Status().Term)
+		assert.Equal(t, leader.Name, leader.Status().Leader)
 	})
 }
 

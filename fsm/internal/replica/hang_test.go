@@ -117,11 +117,12 @@ func TestReplica_LeaderLogHangs(t *testing.T) {
 }
 
 // TestReplica_LeaderApplyHangs checks that a leader gives way if it commits an
-// entry, but does not finish applying it.
+// entry, but does not finish applying it. An overload is no excuse for that.
 func TestReplica_LeaderApplyHangs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := prepareSimulation(t, 3, 0, bugs{})
 		s.configure = func(o *Options) { o.StallTimeout = 3 * time.Second }
+		s.subscribe = func(r *Replica) { r.WatchOverload(func() bool { return true }) }
 		s.run()
 		l := startLoad(s, 0)
 		old := s.leader()

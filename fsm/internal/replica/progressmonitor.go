@@ -160,7 +160,7 @@ func (monitor *progressMonitor) recordTransfer(at time.Time) {
 }
 
 // overloadPatience is the factor by which an overloaded leader may be stuck for
-// longer, unless it waits for its disk.
+// longer while it waits for its followers.
 const overloadPatience = 3
 
 // recordOverload makes only a part of the last interval count. Each round trip of

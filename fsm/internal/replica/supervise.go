@@ -59,7 +59,8 @@ func (r *Replica) checkProgress(monitor *progressMonitor, run *raftRun) {
 	monitor.recordTransfer(run.lastNeededTransfer(r.options.StallTimeout))
 
 	isWriting := r.logWriteStart.Load() != nil
-	if !isWriting && r.isOverloaded() {
+	waitsForFollowers := !isWriting && run.LastIndex() > run.CommitIndex()
+	if waitsForFollowers && r.isOverloaded() {
 		monitor.recordOverload(now, wait.CheckInterval)
 	}
 

@@ -79,6 +79,9 @@ func (t *Transport) recordTermStart(logs []*raft.Log) {
 // AwaitsFirstCommit reports whether a term has begun of which this node knows no
 // committed entry. The winner of an election needs several round trips for that
 // commit, so only then is the election over.
+//
+// A follower that lags would learn of the commit much later than the others. So
+// the result is false once it has known the winner for two timeouts.
 func (t *Transport) AwaitsFirstCommit() bool {
 	r := t.raft.Load()
 	if r == nil {
@@ -93,6 +96,8 @@ func (t *Transport) AwaitsFirstCommit() bool {
 
 	switch {
 	case start.term == 0, snapshotTerm == term: // raft may have got the first entries before its start
+		return false
+	case t.inbox.watch.knownFor(term) >= 2*t.timeout:
 		return false
 	case start.term < term:
 		return true

@@ -39,7 +39,8 @@ type heartbeatCall struct {
 func (t *Transport) sendHeartbeat(
 	id raft.ServerID, address raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
 ) error {
-	contact, call := t.startHeartbeat(id, address, *req)
+	contact := t.contactOf(id, req.Term)
+	call := t.startHeartbeat(id, address, *req, contact)
 
 	// Raft pauses for up to a fifth of the timeout between two calls.
 	ticker := time.NewTicker(t.timeout / 4)
@@ -61,21 +62,31 @@ func (t *Transport) sendHeartbeat(
 	}
 }
 
-// startHeartbeat returns the heartbeat that is on its way to a follower, and
-// sends one if there is none.
-func (t *Transport) startHeartbeat(
-	id raft.ServerID, address raft.ServerAddress, req raft.AppendEntriesRequest,
-) (*followerContact, *heartbeatCall) {
+// contactOf returns the contact with a follower in a term. Raft may still send
+// the heartbeats of an earlier term, which get no extension, and must not renew
+// the time of the current term.
+func (t *Transport) contactOf(id raft.ServerID, term uint64) *followerContact {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 
-	contact := t.contacts[id]
-	if contact == nil || contact.term != req.Term {
-		contact = &followerContact{term: req.Term, heardAt: time.Now()}
-		t.contacts[id] = contact
+	switch contact := t.contacts[id]; {
+	case contact == nil || contact.term < term:
+		t.contacts[id] = &followerContact{term: term, heardAt: time.Now()}
+	case contact.term > term:
+		return &followerContact{term: term}
 	}
+	return t.contacts[id]
+}
+
+// startHeartbeat returns the heartbeat that is on its way to a follower, and
+// sends one if there is none.
+func (t *Transport) startHeartbeat(
+	id raft.ServerID, address raft.ServerAddress, req raft.AppendEntriesRequest, contact *followerContact,
+) *heartbeatCall {
+	t.mu.Lock()
+	defer t.mu.Unlock()
 	if contact.call != nil {
-		return contact, contact.call
+		return contact.call
 	}
 
 	call := &heartbeatCall{done: make(chan struct{})}
@@ -85,7 +96,7 @@ func (t *Transport) startHeartbeat(
 		call.err = t.outbox.AppendEntries(id, address, &req, &call.resp)
 		t.finishHeartbeat(id, contact, call.err)
 	}()
-	return contact, call
+	return call
 }
 
 // finishHeartbeat records the result of a heartbeat.

@@ -28,6 +28,10 @@ type slowFollower struct {
 func (f *slowFollower) AppendEntries(
 	_ raft.ServerID, _ raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
 ) error {
+	if req.Term < 3 {
+		return errors.New("old term")
+	}
+
 	f.mu.Lock()
 	delay := time.Duration(f.random.ExpFloat64() * float64(testHeartbeatTimeout))
 	isLost := f.random.IntN(3) == 0
@@ -87,6 +91,10 @@ func TestHeartbeat_Random(t *testing.T) {
 					extensions.Add(1)
 					assert.True(t, isOverloaded, "an extension without an overload")
 					assert.True(t, follower.silence() < maxSilence, "an extension after %v", follower.silence())
+				}
+
+				if random.IntN(4) == 0 { // raft's goroutine of an earlier term still runs
+					assert.Error(t, leader.AppendEntries("b", "b", &raft.AppendEntriesRequest{Term: 2}, &resp))
 				}
 				time.Sleep(time.Duration(random.Int64N(int64(testHeartbeatTimeout / 5))))
 			}

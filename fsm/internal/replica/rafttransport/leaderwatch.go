@@ -17,6 +17,7 @@ type leaderWatch struct {
 	term    uint64         // the highest one in which a leader has called
 	leader  raft.RPCHeader // of that term
 	heardAt time.Time      // zero before the first request
+	knownAt time.Time      // of the first request in that term
 	isGone  bool           // see [Transport.LeaderGone]
 }
 
@@ -30,6 +31,9 @@ func (w *leaderWatch) recordRequest(from raft.RPCHeader, term uint64, isHeartbea
 		return
 	}
 
+	if term > w.term {
+		w.knownAt = time.Now()
+	}
 	if term > w.term || isHeartbeat {
 		w.isGone = false
 	}
@@ -64,6 +68,16 @@ func (w *leaderWatch) leaderOf(term uint64) (_ raft.RPCHeader, ok bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.leader, term == w.term && time.Since(w.heardAt) < w.timeout
+}
+
+// knownFor returns how long ago the leader of a term has first called, or 0.
+func (w *leaderWatch) knownFor(term uint64) time.Duration {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if term != w.term {
+		return 0
+	}
+	return time.Since(w.knownAt)
 }
 
 // Leader returns the leader of the current term, or empty values if this node
