@@ -39,6 +39,7 @@ func (c *Client) discoverNodes() {
 		case <-c.endpoints.failed:
 			c.delayDiscovery()
 		case <-timer.C:
+			c.forgetDrain()
 		case <-c.ctx.Done():
 		}
 		timer.Stop()
@@ -77,6 +78,14 @@ func (c *Client) delayDiscovery() {
 	case <-time.After(minDiscoveryBackoff/2 + rand.N(minDiscoveryBackoff)):
 	case <-c.endpoints.drained:
 	case <-c.ctx.Done():
+	}
+}
+
+// forgetDrain keeps an old drain from hurrying the request after the next failure.
+func (c *Client) forgetDrain() {
+	select {
+	case <-c.endpoints.drained:
+	default:
 	}
 }
 

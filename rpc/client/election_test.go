@@ -120,6 +120,29 @@ func TestElection_End(t *testing.T) {
 	})
 }
 
+// The signals of an idle cluster soon resume, and so does the discovery.
+func TestElection_IdleAfterwards(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cl, a, _, rest := subscribeDuringElection(t)
+		var requests atomic.Int32
+		a.getStatus = func(context.Context) (*chatpb.GetStatusResponse, error) {
+			requests.Add(1)
+			return newStatus(true), nil
+		}
+		signal(cl.endpoints.failed)
+
+		time.Sleep(retry.MinTimeout)
+		rest <- func(s subscribeServer) error { return sendFrames(nil, messageFrame(1, 0))(0, nil, s) }
+		time.Sleep(retry.MinTimeout)
+		assert.Equal(t, 0, requests.Load())
+
+		time.Sleep(retry.MinTimeout + time.Millisecond)
+		assert.NoError(t, cl.SendSignal(t.Context(), ToRoom("r1"), "typing", nil))
+		assert.Equal(t, 1, countCalls(a))
+		assert.Equal(t, 1, requests.Load())
+	})
+}
+
 // A client that has lost its node drops signals until another node has told it
 // whether the cluster elects.
 func TestElection_Suspected(t *testing.T) {
@@ -159,7 +182,11 @@ func TestElection_Discovery(t *testing.T) {
 				return newStatus(true), nil
 			}
 			cl := c.newClient(a)
-			synctest.Wait()
+			signal(cl.endpoints.drained) // long ago
+			for earlier := requests.Load(); requests.Load() < earlier+2; {
+				time.Sleep(time.Second)
+			}
+			time.Sleep(minDiscoveryBackoff)
 			requests.Store(0)
 
 			ctx, cancel := context.WithTimeout(t.Context(), minDiscoveryBackoff/4)

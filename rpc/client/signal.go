@@ -37,8 +37,9 @@ type Signal struct {
 //
 // Signals are not stored. If a node fails, a signal may be lost or arrive
 // twice. While the cluster is slow or elects a leader, the client or the node
-// drops signals without an error. Nobody receives a signal for a direct room or
-// a thread that does not exist yet.
+// drops signals without an error. So does a client whose subscription is looking
+// for another node. Nobody receives a signal for a direct room or a thread that
+// does not exist yet.
 //
 // Errors: [ErrNoSuchRoom], [ErrNoSuchUser], [ErrNoSuchMessage], [ErrNotMember],
 // [ErrNotAllowed] if this user may not send messages to the room, [ErrLimit] if

@@ -53,8 +53,8 @@ const (
 type Policy struct {
 	mu        sync.Mutex // guards the fields below
 	learned   time.Duration
-	wasSlow   bool
-	learnTime time.Time // of learned and wasSlow
+	learnTime time.Time // of learned
+	slowUntil time.Time // see IsSlow
 	outage    outage
 }
 
@@ -84,21 +84,29 @@ func (p *Policy) timeoutLocked() time.Duration {
 func (p *Policy) IsSlow() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.wasSlow && time.Since(p.learnTime) < halfLife
+	return time.Now().Before(p.slowUntil)
 }
 
 // RecordResponse learns from the time that a node has taken to respond.
 func (p *Policy) RecordResponse(d time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.learnLocked(max(4*d, p.timeoutLocked()/2), d >= SlowResponse)
+
+	var slowFor time.Duration
+	if d >= SlowResponse {
+		slowFor = halfLife
+	}
+	p.learnLocked(max(4*d, p.timeoutLocked()/2), slowFor)
 }
 
 // RecordElection learns from the time for which an election has held the changes
-// back. All clients send theirs afterwards, so the responses will be as slow.
+// back. All clients send theirs afterwards, so the responses may be as slow. The
+// cluster may also be idle, so signals wait only for twice that time.
 func (p *Policy) RecordElection(d time.Duration) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
 	if d >= SlowResponse {
-		p.RecordResponse(d)
+		p.learnLocked(max(4*d, p.timeoutLocked()), min(2*d, halfLife))
 	}
 }
 
@@ -106,13 +114,13 @@ func (p *Policy) RecordElection(d time.Duration) {
 func (p *Policy) RecordTimeout(expired time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.learnLocked(max(2*expired, p.timeoutLocked()), true)
+	p.learnLocked(max(2*expired, p.timeoutLocked()), halfLife)
 }
 
-func (p *Policy) learnLocked(timeout time.Duration, isSlow bool) {
+func (p *Policy) learnLocked(timeout, slowFor time.Duration) {
 	p.learned = min(timeout, MaxPatience)
-	p.wasSlow = isSlow
 	p.learnTime = time.Now()
+	p.slowUntil = p.learnTime.Add(slowFor)
 }
 
 // RecordFailure records the failure of an attempt that began at start, and

@@ -162,6 +162,25 @@ test("events do not wait for the markers of members, and are not undone by them"
   assert.deepEqual(Object.fromEntries(mirror.get("1").readMarkers), { ben: 1n, cat: 0n });
 });
 
+test("a new stream reads the markers of members only after an election", { timeout: 5000 }, async (t) => {
+  const events = stream({ cursor: "c.6.0", electing: true });
+  let readSeq = 1n;
+  const client = newClient({
+    ListRooms: () => respond(encode(ListRoomsResponseSchema, { rooms: [{ id: "1" }], cursor: "c.6.0" })),
+    Subscribe: () => events,
+    ListMembers: () => respond(encode(ListMembersResponseSchema, { members: [{ name: "ben", readSeq }] })),
+  });
+  const mirror = new Mirror(client, { user: "ann" });
+  t.after(() => mirror.close());
+  await until(mirror, () => mirror.state === "live");
+  mirror.watch("1"); // A room that opens does not wait.
+  await until(mirror, () => mirror.get("1").readMarkers.get("ben") === 1n);
+
+  readSeq = 2n;
+  events.send({ cursor: "c.6.0" });
+  await until(mirror, () => mirror.get("1").readMarkers.get("ben") === 2n);
+});
+
 test("a read marker that has failed precedes a mark as unread, and never follows it", async (t) => {
   const room = { id: "1", lastSeq: 5n, unread: 1n };
   const calls = [];

@@ -14,5 +14,5 @@
   marked: MIT
   temml: MIT
 */
-import "./ui/chunk-Q4Y2YA6W.js";
-export * from "./ui/index-J67YUNSN.js";
+import "./ui/chunk-GRDC2K3D.js";
+export * from "./ui/index-RPF3POPI.js";

@@ -44,8 +44,8 @@ const steadyTime = 3_000;
  */
 export class RetryPolicy {
   #timeout = minTimeout;
-  #wasSlow = false;
-  #learnTime = 0; // of both fields, as in steadyNow
+  #learnTime = 0; // of #timeout, as in steadyNow
+  #slowUntil = 0;
 
   /** The failures since the last success, if there are any. */
   #outage?: { start: number; end: number; blocksChanges: boolean };
@@ -57,7 +57,7 @@ export class RetryPolicy {
 
   /** Whether the client should omit optional work, such as signals. */
   get isSlow(): boolean {
-    return this.#wasSlow && this.#halfLives === 0;
+    return steadyNow() < this.#slowUntil;
   }
 
   get #halfLives(): number {
@@ -66,26 +66,27 @@ export class RetryPolicy {
 
   /** recordResponse learns from the time that a node has taken to respond. */
   recordResponse(duration: number) {
-    this.#learn(Math.max(4 * duration, this.timeout / 2), duration >= slowResponse);
+    this.#learn(Math.max(4 * duration, this.timeout / 2), duration >= slowResponse ? halfLife : 0);
   }
 
   /**
    * recordElection learns from the time for which an election has held the changes
-   * back. All clients send theirs afterwards, so the responses will be as slow.
+   * back. All clients send theirs afterwards, so the responses may be as slow. The
+   * cluster may also be idle, so signals wait only for twice that time.
    */
   recordElection(duration: number) {
-    if (duration >= slowResponse) this.recordResponse(duration);
+    if (duration >= slowResponse) this.#learn(Math.max(4 * duration, this.timeout), Math.min(2 * duration, halfLife));
   }
 
   /** recordTimeout learns that a node has not responded within a time. */
   recordTimeout(expired: number) {
-    this.#learn(Math.max(2 * expired, this.timeout), true);
+    this.#learn(Math.max(2 * expired, this.timeout), halfLife);
   }
 
-  #learn(timeout: number, isSlow: boolean) {
+  #learn(timeout: number, slowFor: number) {
     this.#timeout = Math.min(timeout, maxPatience);
-    this.#wasSlow = isSlow;
     this.#learnTime = steadyNow();
+    this.#slowUntil = this.#learnTime + slowFor;
   }
 
   /**
@@ -114,7 +115,7 @@ export class RetryPolicy {
 
   /** reset forgets everything, because the device may have another network now. */
   reset() {
-    this.#learn(minTimeout, false);
+    this.#learn(minTimeout, 0);
     this.#outage = undefined;
   }
 }
