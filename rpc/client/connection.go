@@ -186,13 +186,14 @@ func (l *endpointList) leaveIfUselessLocked(ep *endpoint) {
 	}
 }
 
-// noteDrain records that a node has rejected a call on a connection because it
-// drains, if err says so.
-func (l *endpointList) noteDrain(conn *connection, err error) {
+// noteError records what the error of a failed call says about the node of a
+// connection. It must precede markFailed.
+func (l *endpointList) noteError(conn *connection, err error) {
+	lacksLeader := errors.Is(err, chaterr.ErrNoLeader) || errors.Is(err, chaterr.ErrUnknownOutcome)
+	l.isNodeLeaving.Store(isFromNode(err) && !lacksLeader)
 	if !errors.Is(err, chaterr.ErrDraining) {
 		return
 	}
-	signal(l.drained)
 
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -39,7 +39,6 @@ func (c *Client) discoverNodes() {
 		case <-c.endpoints.failed:
 			c.delayDiscovery()
 		case <-timer.C:
-			c.forgetDrain()
 		case <-c.ctx.Done():
 		}
 		timer.Stop()
@@ -72,20 +71,10 @@ func (c *Client) discoverNodes() {
 
 // delayDiscovery waits after a failure. The clients of a cluster notice the loss
 // of its leader together, and must learn of the election before they all ask. But
-// a node that drains knows its successors, and cannot be asked later.
+// a node that leaves knows its successors, and cannot be asked later.
 func (c *Client) delayDiscovery() {
-	select {
-	case <-time.After(minDiscoveryBackoff/2 + rand.N(minDiscoveryBackoff)):
-	case <-c.endpoints.drained:
-	case <-c.ctx.Done():
-	}
-}
-
-// forgetDrain keeps an old drain from hurrying the request after the next failure.
-func (c *Client) forgetDrain() {
-	select {
-	case <-c.endpoints.drained:
-	default:
+	if !c.endpoints.isNodeLeaving.Load() {
+		sleepContext(c.ctx, minDiscoveryBackoff/2+rand.N(minDiscoveryBackoff))
 	}
 }
 

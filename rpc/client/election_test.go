@@ -182,11 +182,7 @@ func TestElection_Discovery(t *testing.T) {
 				return newStatus(true), nil
 			}
 			cl := c.newClient(a)
-			signal(cl.endpoints.drained) // long ago
-			for earlier := requests.Load(); requests.Load() < earlier+2; {
-				time.Sleep(time.Second)
-			}
-			time.Sleep(minDiscoveryBackoff)
+			synctest.Wait()
 			requests.Store(0)
 
 			ctx, cancel := context.WithTimeout(t.Context(), minDiscoveryBackoff/4)

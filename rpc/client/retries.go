@@ -352,7 +352,7 @@ func (r *retries) handleNodeFailure(f failedAttempt, class errorClass) error {
 		return r.rejectionError(f.err)
 	}
 
-	r.client.endpoints.noteDrain(f.conn, f.err)
+	r.client.endpoints.noteError(f.conn, f.err)
 	r.client.endpoints.markFailed(f.conn, f.start, class == notDone, f.timedOut)
 	return r.sleep(r.client.endpoints.retryDelay())
 }
