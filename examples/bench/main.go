@@ -99,7 +99,7 @@ func parseArgs(args []string, helpOut io.Writer) (*comparison, error) {
 	set.Float64Var(&c.rate, "rate", 0,
 		"`messages` a second in crowd (default: 25) and in busy (default: 2/3 of the highest rate, or else 100)")
 	set.IntVar(&c.minutes, "minutes", 30, "duration of the phase steady of the profile busy")
-	set.IntVar(&c.online, "online", 50_000, "connected `users` in the profile crowd")
+	set.IntVar(&c.online, "online", 20_000, "connected `users` in the profile crowd")
 	set.StringVar(&c.cpuProfiles, "cpuprofile", "", "`directory` for the CPU profiles of all processes")
 
 	// Flags may stand before, between and after the names of the profiles.
