@@ -410,6 +410,39 @@ test("behind a proxy, a call returns to its socket after one attempt over HTTP",
   assert.deepEqual({ socketCalls, httpCalls }, { socketCalls: 2, httpCalls: 1 });
 });
 
+test("while a proxy is silent, calls wait for the socket that the page opens anyway", async (t) => {
+  const cluster = new Cluster(t, 1);
+  const { page, node } = await cluster.openLivePage();
+  node.pause(12_000);
+  await cluster.until(() => !page.isLive);
+
+  await cluster.finish(page.sendSignal({ name: "typing" }));
+  await assert.rejects(cluster.finish(page.messages.send({}, { timeoutMs: 1_000 })), { reason: "NO_LEADER" });
+  await cluster.finish(send(page));
+  assert.deepEqual(cluster.takeLoad(), { ...noLoad, sockets: 1, streams: 1, socketCalls: 1 });
+});
+
+test("calls go on if a proxy routes that socket to the frozen node", async (t) => {
+  const cluster = new Cluster(t, 1);
+  const { page } = await cluster.openLivePage();
+  cluster.faults.network = never;
+  const silence = await cluster.until(() => !page.isLive);
+
+  cluster.faults = { handshake: never };
+  const time = silence + (await cluster.finish(send(page)));
+  assert.ok(time <= 15_000, `the failover took ${time} ms`);
+  assert.ok((await cluster.finish(send(page))) < 1_000, "the next call has waited, too");
+});
+
+test("with several endpoints, calls do not wait for the subscription", async (t) => {
+  const cluster = new Cluster(t, 3);
+  const { page, node } = await cluster.openLivePage();
+  node.pause(1e6);
+  cluster.faults.handshake = never;
+  await cluster.until(() => !page.isLive);
+  assert.ok((await cluster.finish(send(page))) < 1_000);
+});
+
 test("the socket of a frozen node ends as soon as another node has served the call", async (t) => {
   const cluster = new Cluster(t, 3);
   const { page, node } = await cluster.openLivePage();

@@ -14,5 +14,5 @@
   marked: MIT
   temml: MIT
 */
-import "./ui/chunk-GRDC2K3D.js";
-export * from "./ui/index-RPF3POPI.js";
+import "./ui/chunk-B6BRST57.js";
+export * from "./ui/index-ZWNGQIVQ.js";

@@ -47,6 +47,10 @@ export class EndpointList {
   /** When a node behind the only endpoint last seemed to freeze, as in steadyNow. */
   #frozenAt = -Infinity;
 
+  /** Set from the timeout of a subscription until any attempt has another result. */
+  #probe?: Promise<void>;
+  #endProbe = () => {};
+
   constructor(baseUrls: string[]) {
     // A random order distributes the clients over the nodes, and the clients of
     // a failed node over the other nodes.
@@ -131,6 +135,26 @@ export class EndpointList {
     e.lastHeard = steadyNow();
     e.retryAt = 0;
     e.isSilent = false;
+    this.stopProbing();
+  }
+
+  /** Whether the only endpoint has stopped responding, and a subscription keeps trying it. */
+  get isProbing(): boolean {
+    return !!this.#probe;
+  }
+
+  /**
+   * waitForProbe waits for the result of that subscription. A proxy may have routed
+   * it to the same frozen node, so the wait leaves time for a failover.
+   */
+  async waitForProbe(signal: AbortSignal) {
+    await Promise.race([this.#probe, sleep(maxSilence, signal)]);
+  }
+
+  /** stopProbing lets the calls go on. */
+  stopProbing() {
+    this.#probe = undefined;
+    this.#endProbe();
   }
 
   /** hasUntried reports whether a node that is not silent is missing in tried. */
@@ -142,11 +166,17 @@ export class EndpointList {
    * markFailed records that a node could not serve a call, and sets the time of
    * its next attempt. watchdog is that of the failed attempt.
    */
-  markFailed(e: Endpoint, { startTime, timedOut }: Watchdog, { errorClass }: Failure) {
+  markFailed(e: Endpoint, watchdog: Watchdog, { errorClass }: Failure) {
+    const { startTime, timedOut } = watchdog;
     const now = steadyNow();
-    const hasFrozen = timedOut && !e.isSilent && now - e.lastHeard >= heartbeatInterval;
-    if (hasFrozen && this.#endpoints.length === 1) this.#frozenAt = now;
+    const isFrozen = timedOut && this.#endpoints.length === 1 && now - e.lastHeard >= heartbeatInterval;
+    if (isFrozen && !e.isSilent) this.#frozenAt = now;
     e.isSilent = timedOut;
+
+    if (!timedOut) this.stopProbing();
+    else if (isFrozen && e.lastHeard && e.watchdogs.has(watchdog)) {
+      this.#probe ??= new Promise((resolve) => (this.#endProbe = resolve));
+    }
 
     // The backoff of one node can end while a call waits for another node. So
     // two nodes that fail slowly would get all attempts, unless they move to

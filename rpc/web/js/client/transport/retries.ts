@@ -77,6 +77,7 @@ export interface Call {
 export const errDropped = new ChatError("OVERLOADED", "the cluster is slow, so the signal was dropped");
 
 const errElecting = new ChatError("NO_LEADER", "the cluster is electing a leader");
+const errSilent = new ChatError("NO_LEADER", "no node responds");
 
 /** Run makes one attempt. isAfterTimeout says that an earlier one has timed out. */
 export type Run<T> = (endpoint: Endpoint, attempt: Attempt, isAfterTimeout: boolean) => Promise<T>;
@@ -141,6 +142,13 @@ export class Retries {
       if (election.isRunning && this.#isChange) {
         this.#lastError = errElecting;
         await this.#wait(election.wait(this.#limit.ended));
+      }
+
+      // An attempt would need a new connection, and the subscription opens one anyway.
+      if (this.#endpoints.isProbing) {
+        if (isSignal) throw errDropped;
+        this.#lastError ??= errSilent;
+        await this.#wait(this.#endpoints.waitForProbe(this.#limit.ended));
       }
 
       if (this.#tokens) await this.#updateToken(this.#tokens);

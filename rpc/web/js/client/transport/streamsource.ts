@@ -42,8 +42,8 @@ type Request = MessageInitShape<typeof SubscribeRequestSchema>;
 /**
  * StreamSource opens the streams of one subscription: over a WebSocket if
  * possible, and otherwise over HTTP. It owns the sockets, and lends the working
- * socket to the calls through Endpoint.sockets. So no call waits for a
- * handshake, and no socket outlives the subscription.
+ * socket to the calls through Endpoint.sockets. So no call needs a handshake
+ * of its own, and no socket outlives the subscription.
  *
  * A browser does not tell why a handshake has failed. So the same attempt
  * continues over HTTP. If that fails too, the node is down. If it works,

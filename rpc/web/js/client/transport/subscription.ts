@@ -57,7 +57,10 @@ export async function* subscribe(
 ): AsyncGenerator<SubscribeResponse> {
   const source = new StreamSource(!t.fetch);
   // The program may abort without reading on, so that finally does not run.
-  const close = () => source.close();
+  const close = () => {
+    source.close();
+    t.endpoints.stopProbing();
+  };
   o.signal.addEventListener("abort", close);
   try {
     yield* readStreams(source, t, credentials, o);
