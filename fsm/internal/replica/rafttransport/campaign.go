@@ -43,7 +43,9 @@ type campaigner struct {
 
 	mu          sync.Mutex                  // guards the fields below
 	request     *raft.RequestPreVoteRequest // of the running campaign, or nil
-	wonTerm     uint64                      // of the last campaign that has begun an election
+	raftRequest *raft.RequestPreVoteRequest // see recordRaftRequest; may be nil
+	raftAskedAt time.Time                   // for the first time in the term of raftRequest
+	wonTerm     uint64                      // of the last election that this node has begun
 	wonAt       time.Time
 	yieldsUntil time.Time // see yield
 }
@@ -209,49 +211,6 @@ func (c *campaigner) beginElection(ctx context.Context, req *raft.RequestPreVote
 		return
 	}
 
-	c.mu.Lock()
-	c.wonTerm = req.Term
-	c.wonAt = time.Now()
-	c.mu.Unlock()
+	c.recordElection(req.Term)
 	_, _ = c.inbox.callRaft(&raft.TimeoutNowRequest{RPCHeader: req.RPCHeader}, nil) // fails only after Close
-}
-
-// All followers lose a leader that is gone at the same moment, and would split
-// the vote. So of two nodes that ask each other, one outranks the other and
-// rejects it, while the other grants the pre-vote and yields.
-
-// outranks reports whether this node is the better candidate for the term of a
-// request: it has just begun its election, or it campaigns with the same log
-// and a smaller ID. Between different logs, raft decides.
-func (c *campaigner) outranks(rival *raft.RequestPreVoteRequest) bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-
-	// Raft gives an election up to two timeouts, and slow disks need them.
-	if rival.Term == c.wonTerm && time.Since(c.wonAt) < 2*c.timeout {
-		return true
-	}
-
-	own := c.request
-	if own == nil || own.Term != rival.Term {
-		return false
-	}
-	hasSameLog := own.LastLogTerm == rival.LastLogTerm && own.LastLogIndex == rival.LastLogIndex
-	return hasSameLog && c.localID < raft.ServerID(rival.ID)
-}
-
-// yield leaves the next election to another candidate for some time.
-func (c *campaigner) yield(d time.Duration) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if end := time.Now().Add(d); end.After(c.yieldsUntil) {
-		c.yieldsUntil = end
-	}
-}
-
-// endYield is called when the election is over, because its winner has called.
-func (c *campaigner) endYield() {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.yieldsUntil = time.Time{}
 }

@@ -91,7 +91,7 @@ func (i *inbox) checkLeader(req *raft.TimeoutNowRequest) error {
 func (i *inbox) recordLeaderContact(from raft.RPCHeader, term uint64, isHeartbeat bool) {
 	if term >= i.raft.CurrentTerm() {
 		i.watch.recordRequest(from, term, isHeartbeat)
-		i.campaigner.endYield()
+		i.campaigner.endRivalry()
 	}
 }
 

@@ -106,16 +106,4 @@ func (t *Transport) AwaitsFirstCommit() bool {
 	}
 }
 
-// RequestPreVote sends a request of raft, which asks for pre-votes by itself
-// once it is a candidate.
-func (t *Transport) RequestPreVote(
-	id raft.ServerID, address raft.ServerAddress, req *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse,
-) error {
-	err := t.outbox.RequestPreVote(id, address, req, resp)
-	if err == nil && resp.Granted && t.raft.Load() != nil {
-		t.inbox.campaigner.recordLeaderless(id)
-	}
-	return err
-}
-
 func (c *campaigner) recordLeaderless(id raft.ServerID) { c.election.record(id, c.voters()) }

@@ -1,0 +1,132 @@
+package rafttransport
+
+import (
+	"math/rand/v2"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/alecthomas/assert/v2"
+	"github.com/hashicorp/go-hclog"
+	"github.com/hashicorp/raft"
+
+	"example.com/chat/internal/dev/must"
+	"example.com/chat/internal/dev/randomized"
+)
+
+// slowVotes is the network of an overloaded node. It delays each request for a
+// vote or a pre-vote, and its response.
+type slowVotes struct {
+	*memNetwork
+	delay time.Duration
+	votes *candidacies
+}
+
+// candidacies has the nodes that have asked for votes, by term.
+type candidacies struct {
+	mu     sync.Mutex
+	byTerm map[uint64]map[raft.ServerAddress]bool
+}
+
+func (n slowVotes) RequestPreVote(
+	id raft.ServerID, a raft.ServerAddress, req *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse,
+) error {
+	time.Sleep(n.delay)
+	defer time.Sleep(n.delay)
+	return n.memNetwork.RequestPreVote(id, a, req, resp)
+}
+
+func (n slowVotes) RequestVote(
+	id raft.ServerID, a raft.ServerAddress, req *raft.RequestVoteRequest, resp *raft.RequestVoteResponse,
+) error {
+	n.votes.mu.Lock()
+	if n.votes.byTerm[req.Term] == nil {
+		n.votes.byTerm[req.Term] = map[raft.ServerAddress]bool{}
+	}
+	n.votes.byTerm[req.Term][n.LocalAddr()] = true
+	n.votes.mu.Unlock()
+
+	time.Sleep(n.delay)
+	defer time.Sleep(n.delay)
+	return n.memNetwork.RequestVote(id, a, req, resp)
+}
+
+// startRivals starts the overloaded voters a and b, whose third voter is down.
+func startRivals(t *testing.T, delay time.Duration) (rivals []*member, votes *candidacies) {
+	t.Helper()
+	t.Cleanup(func() { time.Sleep(time.Minute) }) // for the delayed calls
+	var c raft.Configuration
+	for _, id := range []string{"a", "b", "c"} {
+		c.Servers = append(c.Servers, raft.Server{ID: raft.ServerID(id), Address: raft.ServerAddress(id)})
+	}
+
+	votes = &candidacies{byTerm: map[uint64]map[raft.ServerAddress]bool{}}
+	for _, s := range c.Servers[:2] {
+		_, in := raft.NewInmemTransport(s.Address)
+		m := &member{id: string(s.ID), trans: &memNetwork{InmemTransport: in}, logs: raft.NewInmemStore()}
+		m.wrapped = newTestTransport(slowVotes{m.trans, delay, votes})
+		m.wrapped.inbox.campaigner.localID = s.ID
+		m.wrapped.isOverloaded = func() bool { return true }
+
+		conf := raft.DefaultConfig()
+		conf.LocalID = s.ID
+		conf.Logger = hclog.NewNullLogger()
+		conf.HeartbeatTimeout = testHeartbeatTimeout
+		conf.ElectionTimeout = testHeartbeatTimeout
+		conf.LeaderLeaseTimeout = testHeartbeatTimeout
+
+		snapshots := raft.NewInmemSnapshotStore()
+		must.Do(raft.BootstrapCluster(conf, m.logs, m.logs, snapshots, in, c))
+		m.raft = must.Get(raft.NewRaft(conf, emptyFSM{}, m.logs, m.logs, snapshots, m.wrapped))
+		m.wrapped.Start(m.raft)
+		t.Cleanup(func() {
+			must.Do(m.wrapped.Close())
+			must.Do(m.raft.Shutdown().Error())
+		})
+		rivals = append(rivals, m)
+	}
+	return rivals, votes
+}
+
+func (m *member) reach(other *member) {
+	m.trans.Connect(other.trans.LocalAddr(), other.trans.InmemTransport)
+}
+
+// Overloaded voters do not split the vote, although a round trip outlasts their
+// campaigns, and the requests of raft itself cross.
+func TestRivals_Random(t *testing.T) {
+	randomized.Run(t, randomized.Seeds{Count: 20}, func(t *testing.T, seed uint64) {
+		synctest.Test(t, func(t *testing.T) {
+			random := rand.New(rand.NewPCG(seed, 0))
+			delay := testHeartbeatTimeout/2 + time.Duration(random.Int64N(int64(testHeartbeatTimeout/10)))
+			rivals, votes := startRivals(t, delay)
+			rivals[0].reach(rivals[1])
+			rivals[1].reach(rivals[0])
+
+			time.Sleep(4 * testHeartbeatTimeout) // raft asks after one timeout at the earliest
+			votes.mu.Lock()
+			for term, candidates := range votes.byTerm {
+				if len(candidates) > 1 {
+					t.Errorf("both nodes ask for votes in term %d", term)
+				}
+			}
+			votes.mu.Unlock()
+
+			// Raft's random timers may expire any number of times.
+			for rivals[0].raft.State() != raft.Leader && rivals[1].raft.State() != raft.Leader {
+				time.Sleep(testHeartbeatTimeout)
+			}
+		})
+	})
+}
+
+// A node that outranks its rival, but cannot send, only delays the election.
+func TestRivals_CannotSend(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		rivals, _ := startRivals(t, 0)
+		time.Sleep(2 * testHeartbeatTimeout) // both are candidates
+		rivals[1].reach(rivals[0])
+		assert.Equal(t, "b", waitLeader(t, rivals).id)
+	})
+}
