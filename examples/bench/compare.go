@@ -239,6 +239,9 @@ func (c *comparison) measureProfile(ctx context.Context, p harness.Profile, colu
 					Minutes:  c.minutes,
 					Online:   c.online,
 				}
+				if c.keep != "" && col.Title == beforeTitle {
+					job.Keep = filepath.Join(c.keep, "before") // an earlier version may not open newer data
+				}
 				if err := c.runJob(ctx, job, col.binary, repetition); err != nil {
 					errs = errors.Join(errs, fmt.Errorf("%s: %w", c.progress.step, err))
 				}
