@@ -452,16 +452,21 @@ func TestDeliver_RetryAfterLogout(t *testing.T) {
 
 // A first attempt can be late, too: it waits for the user's other devices.
 func TestDeliver_LateAttemptAfterLogout(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s := newScene(t, 1)
-		s.setEndpoint(s.cluster.Client("ben"), endpoint+"slow")
+	for logsOut, want := range map[bool]string{true: "", false: "secret"} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newScene(t, 1)
+			s.setEndpoint(s.cluster.Client("ben"), endpoint+"slow")
 
-		s.send("secret")
-		time.Sleep(time.Second)
-		must.Do(s.ben.Logout(s.ctx))
-		time.Sleep(requestTimeout)
-		s.expectPushes("")
-	})
+			s.send("secret")
+			time.Sleep(time.Second)
+			s.expectPushes("")
+			if logsOut {
+				must.Do(s.ben.Logout(s.ctx))
+			}
+			time.Sleep(requestTimeout)
+			s.expectPushes(want)
+		})
+	}
 }
 
 // The deletion of a message that was read has the tokens from that time.
