@@ -1,7 +1,8 @@
 //go:build unix
 
 // Command overload measures how a cluster and its real clients recover from a
-// burst of messages, a pause of all nodes, or the loss of the leader.
+// burst of messages, a pause of all nodes, the loss of the leader, or a stall of
+// the Authenticator.
 //
 //	go -C examples/bench run ./overload -burst 6
 //	go -C examples/bench run ./overload -clients go -fault pause -during 10s
@@ -115,13 +116,14 @@ func parseFlags() {
 	flag.StringVar(&c.Servers, "servers", "app",
 		"app: the application's own servers, behind a proxy\nserve: Node.Serve, behind a proxy\ntls: Node.Serve with TLS, directly")
 	flag.StringVar(&c.Clients, "clients", "pages", "pages: client.js with a Mirror\ngo: package client, always without TLS")
-	flag.StringVar(&c.Fault, "fault", "none", "none\npause: stop all nodes for the time of -during\nkill: kill the leader")
+	flag.StringVar(&c.Fault, "fault", "none", "none\npause: stop all nodes for the time of -during\n"+
+		"kill: kill the leader\nlogin: block the Authenticator for the time of -during")
 	flag.IntVar(&c.Users, "users", 1000, "number of users, each with one client")
 	flag.IntVar(&c.CPU, "cpu", 8, "`percent` of a core for each node, or 0 for no limit")
 	flag.Float64Var(&c.Rate, "rate", 100, "normal number of messages per second")
 	flag.Float64Var(&c.Burst, "burst", 1, "`factor` by which the rate rises for the time of -during")
 	flag.DurationVar(&c.Before, "before", 15*time.Second, "time before the fault or the burst")
-	flag.DurationVar(&c.During, "during", 30*time.Second, "duration of the pause or the burst")
+	flag.DurationVar(&c.During, "during", 30*time.Second, "duration of the fault or the burst")
 	flag.DurationVar(&c.After, "after", 2*time.Minute, "longest wait for the recovery")
 	flag.StringVar(&c.Logs, "logs", "", "`directory` in which to keep the logs of the nodes")
 	flag.Parse()
@@ -129,7 +131,7 @@ func parseFlags() {
 	require(flag.NArg() == 0, "unexpected argument %q; -h lists the flags", flag.Arg(0))
 	require(slices.Contains([]string{"app", "serve", "tls"}, c.Servers), "-servers must be app, serve or tls")
 	require(slices.Contains([]string{"pages", "go"}, c.Clients), "-clients must be pages or go")
-	require(slices.Contains([]string{"none", "pause", "kill"}, c.Fault), "-fault must be none, pause or kill")
+	require(slices.Contains([]string{"none", "pause", "kill", "login"}, c.Fault), "-fault must be none, pause, kill or login")
 	require(c.Users > 0 && c.Users%roomSize == 0, "-users must be a positive multiple of %d", roomSize)
 	require(c.Rate > 0 && c.Burst > 0, "-rate and -burst must be positive")
 	require(c.CPU == 0 || c.CPU >= minCPU, "-cpu must be 0 or at least %d", minCPU)
@@ -328,6 +330,8 @@ func (e *experiment) measure(ctx context.Context) {
 				check(node.Signal(syscall.SIGCONT))
 			case config.Fault == "pause" && elapsed == config.Before:
 				check(node.Signal(syscall.SIGSTOP))
+			case config.Fault == "login" && elapsed == config.Before:
+				check(node.Signal(syscall.SIGUSR1))
 			}
 		}
 		check(harness.Sleep(ctx, time.Until(start.Add(elapsed+time.Second))))

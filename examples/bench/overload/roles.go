@@ -12,8 +12,10 @@ import (
 	"net/http"
 	_ "net/http/pprof" // for the third listener of a node
 	"os"
+	"os/signal"
 	"path/filepath"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -34,6 +36,8 @@ func runNode(ctx context.Context) {
 		_, _ = io.Copy(io.Discard, os.Stdin) // returns when the parent exits
 		os.Exit(1)
 	}()
+
+	go blockLoginsOnSignal()
 
 	name := harness.NodeName(config.Index)
 	node := must(chat.New(chat.Options{
@@ -92,8 +96,25 @@ func startServers(node *chat.Node) {
 	go func() { log.Fatal(node.Serve(webListener, options...)) }()
 }
 
+// loginGate is locked while the Authenticator is blocked.
+var loginGate sync.RWMutex
+
+// blockLoginsOnSignal blocks the Authenticator after SIGUSR1, for -during.
+func blockLoginsOnSignal() {
+	signals := make(chan os.Signal, 1)
+	signal.Notify(signals, syscall.SIGUSR1)
+	<-signals
+
+	loginGate.Lock()
+	defer loginGate.Unlock()
+	time.Sleep(config.During)
+}
+
 // authenticateByName takes the token for the name of the user.
 func authenticateByName(ctx context.Context) (chat.Identity, error) {
+	loginGate.RLock()
+	defer loginGate.RUnlock()
+
 	header := strings.Join(metadata.ValueFromIncomingContext(ctx, "authorization"), "")
 	name, ok := strings.CutPrefix(header, "Bearer ")
 	if !ok {
