@@ -150,6 +150,7 @@ func NewServer(o Options) *Server {
 	}
 	o.Web.Queue = queue
 	m.Replica.WatchOverload(queue.IsOverloaded)
+	o.Peers.Tunnels.WatchOverload(queue.IsOverloaded)
 
 	handlers := handler.New(handler.Options{
 		Queue:          queue,

@@ -150,6 +150,26 @@ func newSnapshot(size int) *raft.InstallSnapshotRequest {
 	}
 }
 
+// An overloaded node waits longer for a new tunnel, and for a response on an open
+// one. Each timeout would cost it another handshake.
+func TestRaft_OverloadedCaller(t *testing.T) {
+	for _, isOverloaded := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			p := newRaftPair(t, nil)
+			p.handle = func(rpc raft.RPC) { rpc.Respond(&raft.AppendEntriesResponse{Success: true}, nil) }
+			p.aTunnels.WatchOverload(func() bool { return isOverloaded })
+
+			for _, step := range []string{"dial", "call"} {
+				p.net.Cut("a", "b")
+				time.AfterFunc(time.Second, p.net.HealAll)
+				_, err := appendEntries(p.a, newHeartbeat())
+				assert.Equal(t, isOverloaded, err == nil, "%s: %v", step, err)
+				time.Sleep(time.Second)
+			}
+		})
+	}
+}
+
 // The connections to a server that raft no longer calls do not stay forever.
 func TestRaft_FormerServer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -17,11 +17,11 @@ var _ raft.StreamLayer = controlStreamLayer{}
 
 // Dial returns a [controlConn].
 func (l controlStreamLayer) Dial(target raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
-	tun, err := l.dialTunnel(target, timeout)
+	tun, err := l.dialTunnel(target, l.tunnels.Stretch(timeout))
 	if err != nil {
 		return nil, err
 	}
-	c := &controlConn{Conn: tun}
+	c := &controlConn{Conn: tun, tunnels: l.tunnels}
 	go c.prepareSuccessors(tun, func() (*tunnel.Conn, error) { return l.dialTunnel(target, bulkDialTimeout) })
 	return c, nil
 }
@@ -38,6 +38,7 @@ func (l controlStreamLayer) Dial(target raft.ServerAddress, timeout time.Duratio
 // raft uses a connection on one goroutine at a time.
 type controlConn struct {
 	*tunnel.Conn
+	tunnels   *tunnel.Endpoint
 	successor atomic.Pointer[tunnel.Conn]
 	released  atomic.Bool // Close was called
 }
@@ -59,12 +60,16 @@ func (c *controlConn) prepareSuccessors(newest *tunnel.Conn, open func() (*tunne
 	}
 }
 
-// SetDeadline also changes to the successor, because raft calls it at the start
+// SetDeadline stretches the time of a call, because raft closes the tunnel after
+// a timeout. It also changes to the successor, because raft calls it at the start
 // of each call.
 func (c *controlConn) SetDeadline(t time.Time) error {
 	if next := c.successor.Swap(nil); next != nil {
 		_ = c.Conn.Close() // never fails
 		c.Conn = next
+	}
+	if !t.IsZero() {
+		t = time.Now().Add(c.tunnels.Stretch(time.Until(t)))
 	}
 	return c.Conn.SetDeadline(t)
 }

@@ -194,16 +194,16 @@ func newConn(stream frameStream, closeSend, abort func()) *Conn {
 func (c *Conn) receiveLoop() {
 	defer close(c.receiveDone)
 	defer close(c.incoming)
-	timer := time.AfterFunc(KeepaliveTimeout, func() {
+	timer := newSilenceTimer(func() {
 		c.stalled.Store(true)
 		c.abort()
 	})
 
 	for {
-		timer.Reset(KeepaliveTimeout)
+		timer.start()
 		frame, err := c.stream.receive()
-		timedOut := !timer.Stop()
-		if (timedOut && err != nil) || errors.Is(err, errPeerStalled) {
+		timer.stop()
+		if (c.stalled.Load() && err != nil) || errors.Is(err, errPeerStalled) {
 			c.stalled.Store(true)
 			err = errKeepaliveTimeout
 		}

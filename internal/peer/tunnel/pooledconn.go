@@ -200,7 +200,7 @@ func (e *Endpoint) recordHandshake(key poolKey, pooled *pooledConn, start time.T
 	if pooled.failingSince.IsZero() {
 		pooled.failingSince = start
 	}
-	if e.pool[key] == pooled && time.Since(pooled.failingSince) >= handshakeTimeout {
+	if e.pool[key] == pooled && time.Since(pooled.failingSince) >= e.Stretch(handshakeTimeout) {
 		e.removeConnLocked(key)
 	}
 }

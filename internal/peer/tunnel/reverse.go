@@ -159,7 +159,7 @@ func (e *Endpoint) dialSpare(ctx context.Context, p Purpose, id, addr string) (*
 		return nil, err
 	}
 
-	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
+	ctx, cancel := context.WithTimeout(ctx, e.Stretch(handshakeTimeout))
 	defer cancel()
 	stop := context.AfterFunc(ctx, c.abort)
 	_, _ = c.Write([]byte(p)) // ReadFrame returns the reason

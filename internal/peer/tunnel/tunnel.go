@@ -23,6 +23,7 @@ import (
 	"net"
 	"net/netip"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"go.uber.org/zap"
@@ -140,6 +141,7 @@ type Endpoint struct {
 	contacts     contacts
 	shutdowns    *httpshutdown.Watcher
 	rejectionLog rate.Sometimes
+	isOverloaded atomic.Pointer[func() bool] // see WatchOverload
 
 	ctx        context.Context // canceled by Close
 	cancel     context.CancelFunc
@@ -310,13 +312,13 @@ func (e *Endpoint) checkAcceptsNodes() error {
 }
 
 // authenticateCaller runs the handshake with the caller. It takes at most
-// handshakeTimeout.
+// the stretched handshakeTimeout.
 func (e *Endpoint) authenticateCaller(c *Conn) error {
 	if err := e.checkAcceptsNodes(); err != nil {
 		return err
 	}
 
-	_ = c.SetReadDeadline(time.Now().Add(handshakeTimeout)) // never fails, like the call below
+	_ = c.SetReadDeadline(time.Now().Add(e.Stretch(handshakeTimeout))) // never fails, like the call below
 	handshake, err := e.pending.add(hostKey(remoteAddr(c.ctx)), c)
 	if err != nil {
 		return err
@@ -436,7 +438,7 @@ func (e *Endpoint) removeStalledConn(key poolKey, pooled *pooledConn) {
 }
 
 // openTunnel runs the handshake on a new stream. It takes at most
-// handshakeTimeout.
+// the stretched handshakeTimeout.
 func (e *Endpoint) openTunnel(
 	stream peerpb.TunnelService_TunnelClient, cancel func(), p Purpose, node string,
 ) (*Conn, error) {
@@ -444,7 +446,7 @@ func (e *Endpoint) openTunnel(
 	c.local = Addr{e.localID(p), p}
 	c.remote = Addr{node, p}
 
-	_ = c.SetReadDeadline(time.Now().Add(handshakeTimeout)) // never fails, like the call below
+	_ = c.SetReadDeadline(time.Now().Add(e.Stretch(handshakeTimeout))) // never fails, like the call below
 	defer func() { _ = c.SetReadDeadline(time.Time{}) }()
 	if err := e.clientHandshake(c); err != nil {
 		return nil, classifyHandshakeError(stream, err)

@@ -18,8 +18,8 @@ import (
 // so a node that cannot win does not block the others.
 
 // raftRankTimeouts is the time for which a request of raft outranks rivals, in
-// heartbeat timeouts. It covers raft's first two attempts.
-const raftRankTimeouts = 3
+// heartbeat timeouts. An overloaded node waits as long for a response.
+const raftRankTimeouts = 6
 
 // RequestPreVote sends a request of raft, which asks for pre-votes by itself
 // once it is a candidate.
