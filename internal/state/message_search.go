@@ -5,6 +5,7 @@ import (
 
 	"example.com/chat/internal/base/cursor"
 	"example.com/chat/internal/state/fsmpb"
+	"example.com/chat/internal/state/viewcache"
 )
 
 // The methods below are for package search, which makes thousands of small
@@ -202,6 +203,10 @@ func (v *View) SentAt(room, seq uint64) (p Position, timeMS int64) {
 	m := v.message(room, seq)
 	return cursor.At(m.GetIndex(), m.GetNumber()), m.GetTimeMs()
 }
+
+// PausedSearches has what searches keep between two pages, by their accounts. All
+// views of a State share it, so it ends when a node replaces its state.
+func (v *View) PausedSearches() *viewcache.Shelf { return v.searches }
 
 // Err returns the error of the first read that has failed. After such an error,
 // all records appear to be missing.

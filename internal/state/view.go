@@ -19,6 +19,7 @@ type View struct {
 	meta     *fsmpb.Meta
 	snapshot *viewcache.Snapshot[fsmpb.Meta]
 	names    *nameCaches
+	searches *viewcache.Shelf
 	release  func()
 
 	retentionLog *retentionLog
@@ -56,6 +57,7 @@ func (s *State) NewView(release func()) (_ *View, err error) {
 		meta:     meta,
 		snapshot: snapshot,
 		names:    s.names,
+		searches: s.shared.searches,
 		release:  release,
 
 		retentionLog: &s.retentionLog,

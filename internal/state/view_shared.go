@@ -10,6 +10,9 @@ import (
 // viewCacheBytes is the size of the cache of views.
 const viewCacheBytes = 32 << 20
 
+// pausedSearchBytes limits the memory of [View.PausedSearches].
+const pausedSearchBytes = 16 << 20
+
 // sharedReads is what the views of a State share, so that they need not read it
 // from the store. Commands never use it: what clients read on one node must not
 // be able to affect the replicated state.
@@ -19,10 +22,14 @@ type sharedReads struct {
 	records *viewcache.Cache
 
 	snapshots viewcache.Snapshots[fsmpb.Meta]
+	searches  *viewcache.Shelf
 }
 
 func newSharedReads() *sharedReads {
-	return &sharedReads{records: viewcache.New(viewCacheBytes, isReadSoon)}
+	return &sharedReads{
+		records:  viewcache.New(viewCacheBytes, isReadSoon),
+		searches: viewcache.NewShelf(pausedSearchBytes),
+	}
 }
 
 // isReadSoon reports whether views usually read a record after it was written.

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/alecthomas/assert/v2"
+	"google.golang.org/protobuf/proto"
 
 	"example.com/chat/internal/dev/must"
 	"example.com/chat/internal/state"
@@ -26,6 +27,37 @@ func TestSearch_LinearCost(t *testing.T) {
 
 	small, large := readsPerPage(2*state.BlockSize), readsPerPage(20*state.BlockSize)
 	assert.True(t, large < small+1, "a page reads %.1f records, and %.1f at ten times the size", small, large)
+}
+
+// TestSearch_ManyRooms: apart from the list of the rooms for each page, a result
+// costs as many reads in many rooms as in a few.
+func TestSearch_ManyRooms(t *testing.T) {
+	readsPerResult := func(count int) float64 {
+		s := newTestState(t)
+		var sends []proto.Message
+		for i := range count {
+			sends = append(sends, &state.SendMessage{Target: state.ToRoom(s.createRoom(fmt.Sprint("order", i))), Text: "parcel"})
+		}
+		for range 20 {
+			s.apply(s.users[0], sends...)
+		}
+
+		v := s.openView()
+		r := readAllPages(v, s.newQuery("parcel"), 10)
+		assert.Equal(t, 20*count, len(r.found))
+
+		forRooms := 0
+		v.StopWhen(func() error {
+			forRooms++
+			return nil
+		})
+		_, _, err := ReadRooms(v, s.newQuery("parcel"), Cursor{})
+		must.Do(err)
+		return float64(r.reads-r.pages*forRooms) / float64(len(r.found))
+	}
+
+	small, large := readsPerResult(5), readsPerResult(50)
+	assert.True(t, large < small+1, "a result costs %.1f reads, and %.1f in ten times the rooms", small, large)
 }
 
 // TestSearch_OlderRooms: a page reads only the membership and the record of a room
@@ -62,6 +94,7 @@ func TestSearch_FinishedRooms(t *testing.T) {
 
 		v := s.openView()
 		secondPage := must.Get(ReadPage(v, s.newQuery("parcel"), Cursor{}, func(state.Message) bool { return false }))
+		v.PausedSearches().Take(s.users[1].Account) // as on another node
 		v.StopWhen(func() error {
 			reads++
 			return nil

@@ -197,8 +197,6 @@ func (s *testState) newQuery(words string) Query {
 	return Query{Account: s.users[1].Account, Terms: text.ParseTerms(words), EndMS: math.MaxInt64}
 }
 
-type messageID struct{ room, seq uint64 }
-
 // searchResult is the outcome of all pages of a search.
 type searchResult struct {
 	found        []messageID

@@ -22,7 +22,7 @@ import (
 // A search counts its work in units. One unit is the work to compare one short
 // message with the query.
 const (
-	// pageBudget is the work for one page. Each page has to repeat the first
+	// pageBudget is the work for one page. A page may have to repeat the first
 	// steps in each room, one for its messages and one for its threads. So each
 	// of these steps adds roomBudget.
 	pageBudget = 20_000
@@ -85,13 +85,14 @@ type Query struct {
 	// MayContinue is called when a page has used up its work without being
 	// full. If it returns true, the page gets some milliseconds of further
 	// work, at most 50 times. That is cheaper than a new page, which has to
-	// find its position in each room. nil means false.
+	// check each room. nil means false.
 	MayContinue func() bool
 
 	testGroupSize int // replaces groupSize unless it is 0
 }
 
-// pageSearch is the state of one call of ReadPage.
+// pageSearch is the state of one call of ReadPage. A part of it outlasts the
+// call; see pause.go.
 type pageSearch struct {
 	Query
 	view   *state.View
@@ -99,7 +100,10 @@ type pageSearch struct {
 	hashes []uint32 // of the words and the sender; nil if no block can be skipped
 	yield  func(state.Message) bool
 
-	unopened []state.SearchRoom // the room with the newest event first
+	unopened []state.SearchRoom          // the room with the newest event first
+	opened   map[uint64]state.SearchRoom // by ID
+
+	kept map[messageID]*state.MessageRecord // matches; see maxKeptBytes
 
 	steps      stepHeap
 	isFull     bool   // yield has returned false
@@ -108,6 +112,8 @@ type pageSearch struct {
 	keptBytes  int    // see maxKeptBytes
 	words      []byte // memory for foldMessage
 }
+
+type messageID struct{ room, seq uint64 }
 
 // ReadPage calls yield for each result, from the cursor from on, until yield
 // returns false or the work for one page is used up. next is the start of the
@@ -121,12 +127,12 @@ func ReadPage(v *state.View, q Query, from Cursor, yield func(state.Message) boo
 		return Cursor{}, err
 	}
 
-	s := &pageSearch{Query: q, view: v, from: from, yield: yield}
+	isDenied := func(r state.SearchRoom) bool { return q.AllowedRooms != nil && !q.AllowedRooms[r.ID] }
+	s := resume(v, q, from, slices.DeleteFunc(rooms, isDenied))
+	s.yield = yield
 	if v.HasWords(new(Rules)) {
 		s.hashes = q.hashes()
 	}
-	isDenied := func(r state.SearchRoom) bool { return q.AllowedRooms != nil && !q.AllowedRooms[r.ID] }
-	s.unopened = slices.DeleteFunc(rooms, isDenied)
 	slices.SortFunc(s.unopened, func(a, b state.SearchRoom) int { return cmp.Compare(b.LastIndex, a.LastIndex) })
 
 	s.budget = pageBudget
@@ -143,11 +149,13 @@ func ReadPage(v *state.View, q Query, from Cursor, yield func(state.Message) boo
 		s.openRooms()
 	}
 
-	if len(s.steps) == 0 {
+	if len(s.steps) == 0 || v.Err() != nil {
 		return from.nextGroup(), v.Err()
 	}
 	from.Key = s.steps[0].key
-	return from, v.Err()
+	s.from = from
+	s.pause()
+	return from, nil
 }
 
 // openRooms adds the first steps of all rooms that may have a message before the
@@ -183,6 +191,7 @@ func (s *pageSearch) addStep(next step) {
 
 // addRoom adds the first steps for the messages and for the threads of a room.
 func (s *pageSearch) addRoom(room state.SearchRoom) {
+	s.opened[room.ID] = room
 	firstRecent := room.FirstRecent(s.from.Since)
 	if s.from.isRecent() {
 		room.First = max(room.First, firstRecent)
@@ -246,6 +255,7 @@ func (s *pageSearch) addThreads(room state.SearchRoom, next state.Roots, skip ui
 	}
 
 	s.addStep(step{key, func() {
+		s.opened[room.ID] = state.SearchRoom{} // the next page opens it again; see pause.go
 		if root < next.First {
 			next = s.skipThreads(room, root, skip)
 		}
@@ -321,8 +331,9 @@ func (s *pageSearch) readMessages(r source, last, count uint64) {
 	s.view.MessageRecords(r.ID, first, last, func(seq uint64, m *state.MessageRecord, bytes int) bool {
 		if s.matches(m) {
 			key := r.sortKey(state.Position{Index: m.Index, Number: m.Number}, seq)
-			kept := s.keep(m, bytes)
-			s.addStep(step{key, func() { s.yieldMessage(r.ID, seq, kept) }})
+			id := messageID{r.ID, seq}
+			s.keep(id, m, bytes)
+			s.addStep(step{key, func() { s.yieldMessage(id) }})
 		}
 		first = seq
 		s.budget -= messageCost(bytes)
@@ -348,20 +359,19 @@ func (s *pageSearch) skipBlocks(room state.SearchRoom, last, count uint64) (next
 	return next
 }
 
-// keep returns a copy of a match, or nil if the page has kept too many.
-func (s *pageSearch) keep(m *state.MessageRecord, bytes int) *state.MessageRecord {
+// keep keeps a copy of a match, unless the page has kept too many.
+func (s *pageSearch) keep(id messageID, m *state.MessageRecord, bytes int) {
 	s.keptBytes += bytes
-	if s.keptBytes > maxKeptBytes {
-		return nil
+	if s.keptBytes <= maxKeptBytes {
+		s.kept[id] = proto.CloneOf(m)
 	}
-	return proto.CloneOf(m)
 }
 
 // yieldMessage passes a match to s.yield. Like a list of messages, it omits
-// hidden messages and the messages of blocked accounts. kept may be nil.
-func (s *pageSearch) yieldMessage(room, seq uint64, kept *state.MessageRecord) {
+// hidden messages and the messages of blocked accounts.
+func (s *pageSearch) yieldMessage(id messageID) {
 	s.budget -= 4 * lookupCost
-	m, isListed := s.view.ListedMessage(s.Account, room, seq, kept)
+	m, isListed := s.view.ListedMessage(s.Account, id.room, id.seq, s.kept[id])
 	if isListed && !s.yield(m) {
 		s.isFull = true
 		s.budget = 0
