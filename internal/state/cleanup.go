@@ -190,10 +190,10 @@ func (t *tx) cleanRoom(c *CleanRoom) *Result {
 		return outdated("no deleted room has this ID")
 	}
 
-	members := t.firstRemainingIDs(rosterPrefix(c.Room), maxCleanup)
-	others := t.firstRemainingIDs(allRolesPrefix(c.Room), maxCleanup)
-	reports := t.firstRemainingIDs(roomReportPrefix(c.Room), maxReportsPerStep)
-	threads := t.firstRemainingIDs(threadPrefix(c.Room), maxCleanup)
+	members := t.firstIDs(rosterPrefix(c.Room), maxCleanup)
+	others := t.firstIDs(allRolesPrefix(c.Room), maxCleanup)
+	reports := t.firstIDs(roomReportPrefix(c.Room), maxReportsPerStep)
+	threads := t.firstIDs(threadPrefix(c.Room), maxCleanup)
 	switch {
 	case len(members) > 0:
 		rec.Owner = 0 // nobody becomes the next one
@@ -219,7 +219,6 @@ func (t *tx) cleanRoom(c *CleanRoom) *Result {
 			rec.Name = ""
 			t.remove(detailsKey(c.Room))
 			t.remove(deletedRoomKey(c.Room))
-			t.cache.listStarts.forget(rosterPrefix(c.Room), allRolesPrefix(c.Room), roomReportPrefix(c.Room), threadPrefix(c.Room))
 		}
 		t.put(roomKey(c.Room), rec)
 	}
@@ -301,7 +300,7 @@ func (t *tx) cleanAccount(c *CleanAccount) *Result {
 		hidePrefix(c.Account), allListsPrefix(c.Account), followerPrefix(c.Account), followedPrefix(c.Account),
 	}
 	for _, prefix := range prefixes {
-		t.scanRemaining(prefix, func(k []byte) bool {
+		t.scanPrefix(prefix, func(k, _ []byte) bool {
 			t.remove(append([]byte(nil), k...))
 			if k[0] == keyFollower {
 				thread := parseFollowerKey(k)
@@ -322,7 +321,6 @@ func (t *tx) cleanAccount(c *CleanAccount) *Result {
 		t.removeAll(accountEventPrefix(c.Account))
 		t.leavePool(c.Account)
 		t.remove(erasedAccountKey(c.Account))
-		t.cache.listStarts.forget(prefixes...)
 	}
 	return &Result{Account: c.Account}
 }

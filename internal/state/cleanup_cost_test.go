@@ -53,7 +53,6 @@ func TestCleanup_DeletedKeys(t *testing.T) {
 			deletedBetween := int64((late - early) * c.stepSize)
 			isLinear := costs[early] > 0 && costs[late]-costs[early] < deletedBetween/2
 			assert.True(t, isLinear, "the steps pass %v keys", costs)
-			assert.Equal(t, 0, len(h.state.cache.listStarts))
 		})
 	}
 }
@@ -84,13 +83,43 @@ func TestNextOwner_DeletedKeys(t *testing.T) {
 	assert.Equal(t, members[leaving].Account, h.newView().room(room).GetOwner())
 }
 
-func TestListStarts_Full(t *testing.T) {
-	var starts listStarts
-	for room := range uint64(maxListStarts + 1) {
-		starts.add(listStart{prefix: rosterPrefix(room)})
+// A short list also collects deleted keys, if its oldest records give way to new
+// ones.
+func TestTurnover_DeletedKeys(t *testing.T) {
+	// Each function adds the nth record of a list, whose oldest record then ends.
+	for name, replace := range map[string]func(h *harness, bot Actor, room, n uint64){
+		"sessions": func(h *harness, _ Actor, room, _ uint64) {
+			h.login(h.newView().room(room).GetOwner(), 1)
+		},
+		"open messages": func(h *harness, bot Actor, room, n uint64) {
+			h.mustApply(bot, &SendMessage{Target: ToRoom(room), Text: "x", Stream: true})
+			h.mustApply(bot, &AppendMessage{Room: room, Seq: n, Offset: 1, Finish: true})
+		},
+		"saved messages": func(h *harness, bot Actor, room, n uint64) {
+			h.mustApply(bot, &SendMessage{Target: ToRoom(room), Text: "x"})
+			h.mustApply(bot, &SaveMessage{Room: room, Seq: n})
+			h.mustApply(bot, &SaveMessage{Room: room, Seq: n, Remove: true})
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			var passedKeys atomic.Int64
+			h := newHarnessOn(t, openCountingDB(t, &passedKeys), CurrentLevel)
+			room := h.mustApply(h.addUser("owner"), &CreateRoom{Name: "room"}).Room
+			var bot Actor
+			bot.Account = h.mustApply(Actor{}, &AdminUpdateAccount{Name: "bot", Create: true, Kind: Bot}).Account
+			bot.Session = h.mustApply(Actor{}, &AdminCreateToken{Name: "bot", TokenHash: tokenHash("bot")}).Session
+			h.mustApply(bot, &JoinRoom{Room: room})
+
+			const early, late = 2 * MaxSessions, 2*MaxSessions + 100
+			var costs []int64
+			for n := range uint64(late + 1) {
+				passedKeys.Store(0)
+				replace(h, bot, room, n+1)
+				costs = append(costs, passedKeys.Load())
+			}
+			assert.True(t, costs[late]-costs[early] < (late-early)/2, "the steps pass %v keys", costs)
+		})
 	}
-	assert.Equal(t, -1, starts.index(rosterPrefix(0)))
-	assert.Equal(t, maxListStarts-1, starts.index(rosterPrefix(maxListStarts)))
 }
 
 // openCountingDB returns a store that counts its comparisons for equality. An

@@ -85,6 +85,7 @@ func newHarnessOn(t testing.TB, db *pebble.DB, level uint32) *harness {
 
 	// These limits are so small that entries are often dropped.
 	s.cache.limit = 2000
+	s.cache.listStarts.limit = 20
 	s.recentOperations.limit = 10
 	s.importFilter.size = 1
 

@@ -69,13 +69,11 @@ func (t *tx) removeReactionsOf(m *openedMessage, account uint64) {
 // limit messages of a room and its threads. more reports whether messages are
 // left. The end of the ban also ends the removal.
 func (t *tx) removeBannedReactions(room, account uint64, limit int) (examined int, more bool) {
-	prefix := reactedPrefix(account, room)
 	if !isManaged(t.room(room)) || t.member(account, room).GetRole() != RoleBanned {
-		t.cache.listStarts.forget(prefix)
 		return 0, false
 	}
 
-	t.scanRemaining(prefix, func(k []byte) bool {
+	t.scanPrefix(reactedPrefix(account, room), func(k, _ []byte) bool {
 		if examined == limit {
 			more = true
 			return false
@@ -88,9 +86,6 @@ func (t *tx) removeBannedReactions(room, account uint64, limit int) (examined in
 		}
 		return true
 	})
-	if !more {
-		t.cache.listStarts.forget(prefix)
-	}
 	return examined, more
 }
 

@@ -43,7 +43,7 @@ type cacheEntry struct {
 }
 
 func newCache(limit int) *cache {
-	return &cache{young: map[string]*cacheEntry{}, limit: limit}
+	return &cache{young: map[string]*cacheEntry{}, limit: limit, listStarts: newListStarts(listsPerGeneration)}
 }
 
 // get returns nil if the key is not in the cache. If the cache knows that there
@@ -139,4 +139,6 @@ func (c *cache) markCommitted() {
 	}
 }
 
-func (c *cache) clear() { *c = *newCache(c.limit) }
+func (c *cache) clear() {
+	*c = cache{young: map[string]*cacheEntry{}, limit: c.limit, listStarts: newListStarts(c.listStarts.limit)}
+}

@@ -5,94 +5,85 @@ import (
 	"slices"
 )
 
-// maxListStarts limits the work that listStarts adds to each write. A further
-// list takes the place of the oldest one, whose next scan begins at its prefix.
-const maxListStarts = 32
+// listsPerGeneration is the number of lists at which a generation of listStarts
+// is full. It then has about 2 MB.
+const listsPerGeneration = 1 << 14
 
-// listStarts remembers where long lists begin while a cleanup removes them from
-// the front. The store keeps deleted keys until a compaction, and a scan passes
-// each of them. So the steps would otherwise take quadratic time.
+// listStarts remembers where the lists begin that commands have scanned. The
+// store keeps deleted keys until a compaction, and a scan passes each of them.
+// Many lists lose their records from the front: to a cleanup, or as the oldest
+// session gives way to a new one. These commands would otherwise take quadratic
+// time.
 //
 // It is not replicated, and changes no result: no record of a list is before its
 // start. It belongs to the [cache], which tells it of each write, and clears it
 // if a batch is discarded. So it works only for cached kinds of records.
-type listStarts []listStart
+//
+// It has two generations, like the cache. A list thus keeps its start unless
+// listsPerGeneration other lists are scanned before its next scan.
+type listStarts struct {
+	young, old map[string][]byte // by prefix; no list is in both
+	limit      int               // of young
+	lengths    [256][]int        // of all prefixes so far, by their first byte
+}
 
-type listStart struct{ prefix, start []byte }
+func newListStarts(limit int) listStarts { return listStarts{young: map[string][]byte{}, limit: limit} }
 
-// include keeps a key that is written within its list.
-func (l listStarts) include(k []byte) {
-	for i, list := range l {
-		if bytes.HasPrefix(k, list.prefix) && bytes.Compare(k, list.start) < 0 {
-			l[i].start = bytes.Clone(k)
+// get returns the start of a list, which is its prefix if no other is known.
+func (l *listStarts) get(prefix []byte) []byte {
+	if start, ok := l.young[string(prefix)]; ok {
+		return start
+	}
+	if start, ok := l.old[string(prefix)]; ok {
+		return start
+	}
+	return prefix
+}
+
+// set keeps start, which the caller must not modify.
+func (l *listStarts) set(prefix, start []byte) {
+	if lengths := &l.lengths[prefix[0]]; !slices.Contains(*lengths, len(prefix)) {
+		*lengths = append(*lengths, len(prefix))
+	}
+
+	delete(l.old, string(prefix))
+	l.young[string(prefix)] = start
+	if len(l.young) == l.limit {
+		l.old = l.young
+		l.young = map[string][]byte{}
+	}
+}
+
+// include keeps a key that is written within its lists.
+func (l *listStarts) include(k []byte) {
+	for _, length := range l.lengths[k[0]] {
+		prefix := k[:min(length, len(k))]
+		for _, starts := range [...]map[string][]byte{l.young, l.old} {
+			if bytes.Compare(k, starts[string(prefix)]) < 0 {
+				starts[string(prefix)] = bytes.Clone(k)
+			}
 		}
 	}
 }
 
-func (l *listStarts) add(list listStart) {
-	if len(*l) == maxListStarts {
-		*l = slices.Delete(*l, 0, 1)
-	}
-	*l = append(*l, list)
-}
-
-// forget frees the places of lists.
-func (l *listStarts) forget(prefixes ...[]byte) {
-	for _, prefix := range prefixes {
-		if i := l.index(prefix); i >= 0 {
-			*l = slices.Delete(*l, i, i+1)
-		}
-	}
-}
-
-// index returns the place of a list, or -1.
-func (l listStarts) index(prefix []byte) int {
-	return slices.IndexFunc(l, func(list listStart) bool { return bytes.Equal(list.prefix, prefix) })
-}
-
-// firstRemainingIDs is firstIDs for a list that commands remove from the front;
-// see scanRemaining.
-func (t *tx) firstRemainingIDs(prefix []byte, limit int) (ids []uint64) {
-	t.scanRemaining(prefix, func(k []byte) bool {
-		ids = append(ids, lastNumber(k))
-		return len(ids) < limit
-	})
-	return ids
-}
-
-// scanRemaining is scanPrefix for a list that commands remove from the front.
-// If f stops the scan, the list counts as long, and its start is remembered.
-// The last of these commands should call [listStarts.forget].
-func (t *tx) scanRemaining(prefix []byte, f func(k []byte) bool) {
-	starts := &t.cache.listStarts
-	i := starts.index(prefix)
-	lower := prefix
-	if i >= 0 {
-		lower = (*starts)[i].start
-	}
-
+// scanFromStart is scanPrefix for a command and a cached kind of record.
+func (r *reader) scanFromStart(prefix []byte, f func(k, v []byte) bool) {
+	starts := &r.cache.listStarts
+	lower := starts.get(prefix)
 	upper := prefixEnd(prefix)
-	if bytes.Equal(lower, upper) {
-		return
-	}
 
 	// The command may still be rejected, so the next scan begins at the first
 	// record of this one, and not after the last.
 	first := upper
-	isLong := false
-	t.scan(lower, upper, func(k, _ []byte) bool {
-		if bytes.Compare(k, first) < 0 {
-			first = bytes.Clone(k)
-		}
-		isLong = !f(k)
-		return !isLong
-	})
-
-	switch {
-	case t.err != nil:
-	case i >= 0:
-		(*starts)[i].start = first
-	case isLong:
-		starts.add(listStart{bytes.Clone(prefix), first})
+	if !bytes.Equal(lower, upper) {
+		r.scan(lower, upper, func(k, v []byte) bool {
+			if bytes.Compare(k, first) < 0 {
+				first = bytes.Clone(k)
+			}
+			return f(k, v)
+		})
+	}
+	if r.err == nil {
+		starts.set(prefix, first)
 	}
 }

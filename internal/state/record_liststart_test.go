@@ -1,6 +1,7 @@
 package state
 
 import (
+	"bytes"
 	"math/rand/v2"
 	"testing"
 
@@ -20,36 +21,74 @@ func TestListStarts(t *testing.T) {
 		db := must.Get(pebble.Open("", &pebble.Options{FS: vfs.NewMem(), DisableWAL: true, Logger: quietLogger{}}))
 		defer func() { assert.NoError(t, db.Close()) }()
 		c := newCache(1000)
-		command := &tx{reader: reader{store: db, cache: c}}
+		c.listStarts.limit = 4
+		r := &reader{store: db, cache: c}
 		random := rand.New(rand.NewPCG(seed, 0))
 
 		const limit = 3
-		for range 2000 {
+		firstKeys := func(prefix []byte) (keys [][]byte) { // without the start
+			r.scan(prefix, prefixEnd(prefix), func(k, _ []byte) bool {
+				keys = append(keys, bytes.Clone(k))
+				return len(keys) < limit
+			})
+			return keys
+		}
+
+		for range 3000 {
 			room := random.Uint64N(3)
-			prefix := rosterPrefix(room)
-			switch n := random.IntN(20); {
-			case n < 12:
-				c.write(rosterKey(room, random.Uint64N(30)), []byte{})
-			case n < 15:
-				for _, account := range command.firstIDs(prefix, limit) {
-					c.write(rosterKey(room, account), nil)
+			role := Role(random.IntN(2))
+			k := roleKey(room, role, random.Uint64N(30))
+			prefixes := [][]byte{kindPrefix(keyRole), allRolesPrefix(room), rolePrefix(room, role), k}
+			switch n := random.IntN(40); {
+			case n < 20:
+				c.write(k, []byte{})
+			case n < 24:
+				c.write(k, nil)
+			case n < 32:
+				for _, k := range firstKeys(prefixes[random.IntN(len(prefixes))]) {
+					c.write(k, nil)
 				}
-			case n < 18:
+			case n < 39:
 				commitCache(c, db)
-			case n < 19:
-				c.clear()
 			default:
-				c.listStarts.forget(prefix)
+				c.clear()
 			}
 
-			want := command.firstIDs(prefix, limit)
-			assert.Equal(t, want, command.firstRemainingIDs(prefix, limit))
-			if len(want) == limit {
-				assert.Equal(t, rosterKey(room, want[0]), c.listStarts[c.listStarts.index(prefix)].start)
+			// Mostly another list, so that starts outlive several writes.
+			room = random.Uint64N(3)
+			prefixes = append(prefixes, allRolesPrefix(room), rolePrefix(room, 0), rolePrefix(room, 1))
+			prefix := prefixes[random.IntN(len(prefixes))]
+			var got [][]byte
+			r.scanPrefix(prefix, func(k, _ []byte) bool {
+				got = append(got, bytes.Clone(k))
+				return len(got) < limit
+			})
+			assert.Equal(t, firstKeys(prefix), got)
+			assert.Equal(t, append(got, prefixEnd(prefix))[0], c.listStarts.get(prefix))
+		}
+		assert.NoError(t, r.err)
+	})
+}
+
+// Lists that are scanned in turn keep their starts, and all others are forgotten.
+func TestListStarts_Full(t *testing.T) {
+	const limit = 100
+	for earlier := range uint64(2 * limit) {
+		starts := newListStarts(limit)
+		for account := range earlier {
+			starts.set(sessionPrefix(account), sessionKey(account, 1))
+		}
+
+		for turn := range uint64(4) {
+			for room := range uint64(limit) {
+				if turn > 0 && !bytes.Equal(starts.get(rosterPrefix(room)), rosterKey(room, turn-1)) {
+					t.Fatalf("after %d other lists, list %d has lost its start in turn %d", earlier, room, turn)
+				}
+				starts.set(rosterPrefix(room), rosterKey(room, turn))
 			}
 		}
-		assert.NoError(t, command.err)
-	})
+		assert.Equal(t, limit, len(starts.young)+len(starts.old))
+	}
 }
 
 func commitCache(c *cache, db *pebble.DB) {

@@ -353,7 +353,11 @@ func (r *reader) closeIterator(it *pebble.Iterator) error {
 
 // scanPrefix is scan for all keys that begin with prefix.
 func (r *reader) scanPrefix(prefix []byte, f func(k, v []byte) bool) {
-	r.scan(prefix, prefixEnd(prefix), f)
+	if r.cache != nil && isCached(prefix) {
+		r.scanFromStart(prefix, f)
+	} else {
+		r.scan(prefix, prefixEnd(prefix), f)
+	}
 }
 
 // decode decodes the value v of the key k into m.

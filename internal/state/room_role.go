@@ -274,7 +274,7 @@ func (t *tx) nextOwner(room, leaving uint64) (next uint64) {
 	stays := func(a uint64, m *fsmpb.Member) bool { return a != leaving && m != nil && !m.Left }
 
 	var earliest Position
-	t.scanHeirs(room, rolePrefix(room, RoleModerator), func(k []byte) bool {
+	t.scanPrefix(rolePrefix(room, RoleModerator), func(k, _ []byte) bool {
 		a := parseRoleKey(k)
 		m := t.member(a, room)
 		if !stays(a, m) {
@@ -293,7 +293,7 @@ func (t *tx) nextOwner(room, leaving uint64) (next uint64) {
 		return next
 	}
 
-	t.scanHeirs(room, seniorityPrefix(room), func(k []byte) bool {
+	t.scanPrefix(seniorityPrefix(room), func(k, _ []byte) bool {
 		a := parseSeniorityKey(k)
 		m := t.member(a, room)
 		if !stays(a, m) {
@@ -312,23 +312,6 @@ func (t *tx) nextOwner(room, leaving uint64) (next uint64) {
 		return t.ownerCandidates < maxOwnerCandidates
 	})
 	return next
-}
-
-// scanHeirs scans a list of a room's members for nextOwner. Members who leave in
-// the order of their arrival each inherit the room first, and each scan would pass
-// the deleted keys of all earlier ones. So a large room remembers the start.
-func (t *tx) scanHeirs(room uint64, prefix []byte, f func(k []byte) bool) {
-	starts := &t.cache.listStarts
-	if t.room(room).GetMembers() <= MaxMembersWithEvents {
-		starts.forget(prefix)
-		t.scanPrefix(prefix, func(k, _ []byte) bool { return f(k) })
-		return
-	}
-
-	if starts.index(prefix) < 0 { // also for a list that has only deleted keys
-		starts.add(listStart{prefix: prefix, start: prefix})
-	}
-	t.scanRemaining(prefix, f)
 }
 
 // mayInherit reports whether a member may become the owner of a room without
