@@ -140,9 +140,7 @@ func (t *tx) adminReleaseName(c *AdminReleaseName) *Result {
 
 // expireNames releases up to maxCleanup names whose hold began before a time.
 func (t *tx) expireNames(c *ExpireNames) *Result {
-	for _, hash := range t.heldNames(c.BeforeMs, maxCleanup) {
-		t.releaseName(hash)
-	}
+	t.scanExpired(heldNamePrefix(), c.BeforeMs, maxCleanup, func(k []byte) { t.releaseName(parseHeldNameKey(k)) })
 	return &Result{}
 }
 
@@ -189,23 +187,10 @@ func (t *tx) putSkeleton(hash uint64, rec *fsmpb.Skeleton) {
 	}
 }
 
-// heldNames returns the hashes of up to limit skeletons whose hold began before
-// a time.
-func (r *reader) heldNames(beforeMS int64, limit int) (hashes []uint64) {
-	r.scanPrefix(heldNamePrefix(), func(k, _ []byte) bool {
-		sinceMS, hash := parseHeldNameKey(k)
-		if sinceMS >= beforeMS {
-			return false
-		}
-		hashes = append(hashes, hash)
-		return len(hashes) < limit
-	})
-	return hashes
-}
-
 // HoldsNames reports whether [ExpireNames] with this time would release a name.
-func (v *View) HoldsNames(beforeMS int64) (bool, error) {
-	return len(v.heldNames(beforeMS, 1)) > 0, v.err
+// It searches from a position, which it advances.
+func (v *View) HoldsNames(beforeMS int64, at *ExpiryPosition) (bool, error) {
+	return v.findExpired(heldNamePrefix(), beforeMS, at)
 }
 
 // roomSkeletonHash is skeletonHash for a public room. No name has a line

@@ -46,7 +46,7 @@ func TestNames_HostUsers(t *testing.T) {
 	}
 
 	h.mustApply(Actor{}, &ExpireNames{BeforeMs: h.nowMS + 1})
-	if held, err := h.newView().HoldsNames(h.nowMS + 1); held || err != nil || h.countRecords(keySkeleton) != 0 {
+	if held, err := h.newView().HoldsNames(h.nowMS+1, new(ExpiryPosition)); held || err != nil || h.countRecords(keySkeleton) != 0 {
 		t.Errorf("the name is still held: %v", err)
 	}
 	h.mustApply(Actor{}, stranger)

@@ -29,6 +29,8 @@ var longCleanups = []longCleanup{
 	{"queued files", MaxFileIDs, beginFileDeletion},
 	{"unused uploads", MaxFileIDs, beginUploadExpiry},
 	{"reports", maxReportsPerStep, beginReportExpiry},
+	{"invitations", maxRevoked, beginInvitationExpiry},
+	{"held names", maxCleanup, beginNameExpiry},
 }
 
 // TestCleanup_DeletedKeys: the store keeps the keys that a cleanup has deleted.
@@ -254,5 +256,44 @@ func beginReportExpiry(h *harness, n int) func() bool {
 		h.mustApply(Actor{}, &DeleteReports{Reports: reports})
 		last = reports[len(reports)-1]
 		return true
+	}
+}
+
+func beginInvitationExpiry(h *harness, n int) func() bool {
+	owner := h.addUser("owner")
+	users := n / MaxInvitations
+	for i := range users {
+		h.addUser(fmt.Sprint("user", i))
+	}
+	var invitations []*Command
+	for i := range MaxInvitations {
+		room := h.mustApply(owner, &CreateRoom{Name: fmt.Sprint("room", i)}).Room
+		for j := range users {
+			invite := &SetRole{Room: room, Name: fmt.Sprint("user", j), Role: RoleInvited}
+			invitations = append(invitations, h.newCommand(owner, nil, invite))
+		}
+	}
+	h.mustApplyAll(invitations)
+
+	var at ExpiryPosition
+	return func() bool {
+		h.mustApply(Actor{}, &ExpireInvitations{BeforeMs: h.nowMS + 1})
+		return must.Get(h.newView().HasInvitationsBefore(h.nowMS+1, &at))
+	}
+}
+
+func beginNameExpiry(h *harness, n int) func() bool {
+	owner := h.addUser("owner")
+	room := h.mustApply(owner, &CreateRoom{Name: "room"}).Room
+	var renamings []*Command
+	for i := range n {
+		renamings = append(renamings, h.newCommand(owner, nil, &UpdateRoom{Room: room, Name: new(fmt.Sprint("room", i))}))
+	}
+	h.mustApplyAll(renamings)
+
+	var at ExpiryPosition
+	return func() bool {
+		h.mustApply(Actor{}, &ExpireNames{BeforeMs: h.nowMS + 1})
+		return must.Get(h.newView().HoldsNames(h.nowMS+1, &at))
 	}
 }

@@ -371,11 +371,8 @@ func heldNameKey(sinceMS int64, skeletonHash uint64) []byte {
 	return key(keyList, 0, listHeldNames, uint64(sinceMS), skeletonHash)
 }
 
-func heldNamePrefix() []byte { return key(keyList, 0, listHeldNames) }
-
-func parseHeldNameKey(k []byte) (sinceMS int64, skeletonHash uint64) {
-	return int64(keyNumber(k, 2)), lastNumber(k)
-}
+func heldNamePrefix() []byte                          { return key(keyList, 0, listHeldNames) }
+func parseHeldNameKey(k []byte) (skeletonHash uint64) { return lastNumber(k) }
 
 func revocationKey(room, account uint64) []byte {
 	return key(keyList, 0, listRevocations, room, account)
@@ -419,11 +416,7 @@ func invitationTimeKey(timeMS int64, account, room uint64) []byte {
 	return key(keyList, 0, listInvitations, uint64(timeMS), account, room)
 }
 
-func invitationTimePrefix(timeMS int64) []byte {
-	return key(keyList, 0, listInvitations, uint64(timeMS))
-}
-
-func allInvitationTimesPrefix() []byte                       { return key(keyList, 0, listInvitations) }
+func invitationTimePrefix() []byte                           { return key(keyList, 0, listInvitations) }
 func parseInvitationTimeKey(k []byte) (account, room uint64) { return keyNumber(k, 3), keyNumber(k, 4) }
 
 // Keys for frequent reads. lookupXKey is xKey without an allocation. The key is
@@ -493,6 +486,12 @@ func prefixEnd(prefix []byte) []byte {
 		}
 	}
 	return nil
+}
+
+// timeBound returns the exclusive upper bound of the entries from before a
+// time, in a list that is sorted by time.
+func timeBound(prefix []byte, timeMS int64) []byte {
+	return appendNumbers(slices.Clone(prefix), uint64(max(timeMS, 0)))
 }
 
 // keyAfter returns the smallest key that is greater than k. It appends to k.

@@ -186,25 +186,16 @@ func (t *tx) reviseInvitation(account, room uint64) {
 
 // expireInvitations removes up to maxRevoked old invitations.
 func (t *tx) expireInvitations(c *ExpireInvitations) *Result {
-	t.scanInvitations(c.BeforeMs, maxRevoked, t.endInvitation)
+	t.scanExpired(invitationTimePrefix(), c.BeforeMs, maxRevoked, func(k []byte) {
+		t.endInvitation(parseInvitationTimeKey(k))
+	})
 	return &Result{}
 }
 
 // HasInvitationsBefore reports whether [ExpireInvitations] with this time would
-// remove an invitation.
-func (v *View) HasInvitationsBefore(beforeMS int64) (found bool, err error) {
-	v.scanInvitations(beforeMS, 1, func(_, _ uint64) { found = true })
-	return found, v.err
-}
-
-// scanInvitations calls f for up to limit invitations from before a time.
-func (r *reader) scanInvitations(beforeMS int64, limit int, f func(account, room uint64)) {
-	end := invitationTimePrefix(max(beforeMS, 0))
-	r.scan(allInvitationTimesPrefix(), end, func(k, _ []byte) bool {
-		f(parseInvitationTimeKey(k))
-		limit--
-		return limit > 0
-	})
+// remove an invitation. It searches from a position, which it advances.
+func (v *View) HasInvitationsBefore(beforeMS int64, at *ExpiryPosition) (bool, error) {
+	return v.findExpired(invitationTimePrefix(), beforeMS, at)
 }
 
 // limitInvitations removes an open invitation of an account that has

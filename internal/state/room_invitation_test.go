@@ -235,7 +235,8 @@ func TestInvitation_Expires(t *testing.T) {
 	r.setRole(r.login(r.alice.Account, 1), "carol", RoleInvited)
 	r.mustApply(Actor{}, &ExpireInvitations{BeforeMs: r.nowMS - InvitationLifetime.Milliseconds()})
 	r.mustApply(carol, &JoinRoom{Room: r.room})
-	if found, err := r.newView().HasInvitationsBefore(r.nowMS + 1); found || err != nil || r.countRecords(keyInvitation) > 0 {
+	found, err := r.newView().HasInvitationsBefore(r.nowMS+1, new(ExpiryPosition))
+	if found || err != nil || r.countRecords(keyInvitation) > 0 {
 		t.Errorf("an invitation is left; error: %v", err)
 	}
 }

@@ -203,7 +203,9 @@ func TestCleanup_Invitations(t *testing.T) {
 		for _, past := range []time.Duration{-time.Minute, time.Minute} {
 			l.ahead = state.InvitationLifetime + past
 			assert.NoError(t, c.removeExpiredData(t.Context()))
-			isOpen, err := readState(c, func(v *state.View) (bool, error) { return v.HasInvitationsBefore(v.TimeMS() + 1) })
+			isOpen, err := readState(c, func(v *state.View) (bool, error) {
+				return v.HasInvitationsBefore(v.TimeMS()+1, new(state.ExpiryPosition))
+			})
 			if err != nil || isOpen != (past < 0) {
 				t.Errorf("%v after the expiry, the invitation is open: %v, %v", past, isOpen, err)
 			}

@@ -6,6 +6,8 @@ import (
 	"sync"
 	"time"
 
+	"google.golang.org/protobuf/proto"
+
 	"example.com/chat/internal/state"
 )
 
@@ -90,34 +92,36 @@ func (c *Cleanup) abandonExpiredUploads(ctx context.Context, now time.Time) (err
 }
 
 // removeExpiredInvitations removes the invitations that are older than
-// [state.InvitationLifetime], for one cleanupTurn.
+// [state.InvitationLifetime].
 func (c *Cleanup) removeExpiredInvitations(ctx context.Context, now time.Time) error {
 	before := now.Add(-state.InvitationLifetime).UnixMilli()
-	for end := time.Now().Add(cleanupTurn); time.Now().Before(end); {
-		found, err := readState(c, func(v *state.View) (bool, error) { return v.HasInvitationsBefore(before) })
-		if err != nil || !found {
-			return err
-		}
-		if err := c.propose(ctx, &state.ExpireInvitations{BeforeMs: before}); err != nil {
-			return err
-		}
-	}
-	return nil
+	return c.expireList(ctx, (*state.View).HasInvitationsBefore, before, &state.ExpireInvitations{BeforeMs: before})
 }
 
 // releaseExpiredNames releases the names of the accounts that were deleted
 // more than [state.NameHold] ago.
 func (c *Cleanup) releaseExpiredNames(ctx context.Context, now time.Time) error {
 	before := now.Add(-state.NameHold).UnixMilli()
-	for {
-		held, err := readState(c, func(v *state.View) (bool, error) { return v.HoldsNames(before) })
-		if err != nil || !held {
+	return c.expireList(ctx, (*state.View).HoldsNames, before, &state.ExpireNames{BeforeMs: before})
+}
+
+// expireList repeats a command while a list has entries from before a time, for
+// one cleanupTurn.
+func (c *Cleanup) expireList(
+	ctx context.Context, hasEntries func(*state.View, int64, *state.ExpiryPosition) (bool, error),
+	beforeMS int64, command proto.Message,
+) error {
+	var at state.ExpiryPosition
+	for end := time.Now().Add(cleanupTurn); time.Now().Before(end); {
+		found, err := readState(c, func(v *state.View) (bool, error) { return hasEntries(v, beforeMS, &at) })
+		if err != nil || !found {
 			return err
 		}
-		if err := c.propose(ctx, &state.ExpireNames{BeforeMs: before}); err != nil {
+		if err := c.propose(ctx, command); err != nil {
 			return err
 		}
 	}
+	return nil
 }
 
 func (c *Cleanup) deleteExpiredOperations(ctx context.Context, now time.Time) error {
