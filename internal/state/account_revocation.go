@@ -150,3 +150,8 @@ func (v *View) Revocations() (commands []*CleanRevocation, err error) {
 	})
 	return commands, v.err
 }
+
+// HasRevocation reports whether [View.Revocations] contains a command.
+func (v *View) HasRevocation(c *CleanRevocation) (bool, error) {
+	return v.has(revocationKey(c.Room, c.Account)), v.err
+}

@@ -328,6 +328,9 @@ func (t *tx) cleanAccount(c *CleanAccount) *Result {
 // DeletedRooms returns deleted rooms that still have data.
 func (v *View) DeletedRooms() ([]uint64, error) { return v.lastNumbers(deletedRoomPrefix()), v.err }
 
+// IsBeingCleaned reports whether [View.DeletedRooms] contains a room.
+func (v *View) IsBeingCleaned(room uint64) (bool, error) { return v.has(deletedRoomKey(room)), v.err }
+
 // ExpiringThreads returns up to limit threads of a room that can have expired
 // messages. Replies are younger than their root message, so these are the
 // threads whose root has expired. Only roots with numbers greater than above

@@ -121,16 +121,42 @@ func (c *Cleanup) runPass(ctx context.Context, progress *cleanupProgress) error 
 }
 
 // finishRevocations removes void invitations and the reactions of banned users
-// for one cleanupTurn. The revocations are served round-robin, so that a large
-// room does not delay the others.
+// for one cleanupTurn.
 func (c *Cleanup) finishRevocations(ctx context.Context) error {
+	step := func(command *state.CleanRevocation) error { return c.propose(ctx, command) }
+	return serveList(c, (*state.View).Revocations, (*state.View).HasRevocation, step)
+}
+
+// serveList calls step for the entries of a list until none is left, for one
+// cleanupTurn. The entries are served round-robin, so that a large room does not
+// delay the others.
+//
+// A read of the list passes the deleted keys of all finished entries. So the list
+// is read again only when the known entries are finished.
+func serveList[T any](
+	c *Cleanup, list func(*state.View) ([]T, error), isListed func(*state.View, T) (bool, error), step func(T) error,
+) (err error) {
+	var entries []T
+	readUnfinished := func(v *state.View) (unfinished []T, _ error) {
+		for _, entry := range entries {
+			if ok, err := isListed(v, entry); err != nil {
+				return nil, err
+			} else if ok {
+				unfinished = append(unfinished, entry)
+			}
+		}
+		if len(unfinished) == 0 {
+			return list(v)
+		}
+		return unfinished, nil
+	}
+
 	for end := time.Now().Add(cleanupTurn); time.Now().Before(end); {
-		commands, err := readState(c, (*state.View).Revocations)
-		if err != nil || len(commands) == 0 {
+		if entries, err = readState(c, readUnfinished); err != nil || len(entries) == 0 {
 			return err
 		}
-		for _, command := range commands {
-			if err := c.propose(ctx, command); err != nil {
+		for _, entry := range entries {
+			if err := step(entry); err != nil {
 				return err
 			}
 		}
@@ -167,18 +193,8 @@ func (c *Cleanup) removeDeletedData(ctx context.Context, e *eraser) error {
 
 // cleanRooms removes the data of deleted rooms for one cleanupTurn.
 func (c *Cleanup) cleanRooms(ctx context.Context) error {
-	for end := time.Now().Add(cleanupTurn); time.Now().Before(end); {
-		rooms, err := readState(c, (*state.View).DeletedRooms)
-		if err != nil || len(rooms) == 0 {
-			return err
-		}
-		for _, room := range rooms {
-			if err := c.propose(ctx, &state.CleanRoom{Room: room}); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
+	step := func(room uint64) error { return c.propose(ctx, &state.CleanRoom{Room: room}) }
+	return serveList(c, (*state.View).DeletedRooms, (*state.View).IsBeingCleaned, step)
 }
 
 // cleanReactions removes reactions from the records of accounts, if a message

@@ -164,6 +164,32 @@ func TestCleanup_HeldName(t *testing.T) {
 	}
 }
 
+// The steps of a large room do not read the list again, in which the small rooms
+// have left deleted keys. A room that is deleted meanwhile is still cleaned.
+func TestServeList(t *testing.T) {
+	l, c := newFakeLeader(t)
+	for range 2*state.MaxTrim + 1 {
+		l.mustApply(&state.SendMessage{Target: state.ToRoom(l.room), Text: "x"})
+	}
+	small := l.mustApply(&state.CreateRoom{Name: "small"}).Room
+	late := l.mustApply(&state.CreateRoom{Name: "late"}).Room
+	l.mustApply(&state.DeleteRoom{Room: l.room})
+	l.mustApply(&state.DeleteRoom{Room: small})
+
+	var lists [][]uint64
+	list := func(v *state.View) ([]uint64, error) {
+		rooms, err := v.DeletedRooms()
+		lists = append(lists, rooms)
+		return rooms, err
+	}
+	deleteLate := sync.OnceFunc(func() { l.mustApply(&state.DeleteRoom{Room: late}) })
+	assert.NoError(t, serveList(c, list, (*state.View).IsBeingCleaned, func(room uint64) error {
+		deleteLate()
+		return c.propose(t.Context(), &state.CleanRoom{Room: room})
+	}))
+	assert.Equal(t, [][]uint64{{l.room, small}, {late}, nil}, lists)
+}
+
 // A pass continues if a full queue rejects some of its commands.
 func TestCleanup_FullQueue(t *testing.T) {
 	l, c := newFakeLeader(t)
