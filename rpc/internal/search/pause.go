@@ -1,12 +1,11 @@
 package search
 
 import (
-	"bytes"
 	"container/heap"
+	"hash/maphash"
 	"slices"
 
 	"example.com/chat/internal/state"
-	"example.com/chat/rpc/internal/text"
 )
 
 // A page that begins with only its cursor must find its position in each room. So
@@ -22,25 +21,29 @@ import (
 const searchBytes, roomBytes, stepBytes = 2048, 384, 128
 
 // pause keeps the search for the page that begins at s.from. It keeps no message,
-// no decision about rights, and nothing of the caller.
+// no word of the query, no decision about rights, and nothing of the caller.
 func (s *pageSearch) pause() {
 	if len(s.opened) < 2 { // the cursor has the position in one room
 		return
 	}
 
 	v := s.view
-	q := s.Query
-	q.AllowedRooms = nil
-	q.MayContinue = nil
-	*s = pageSearch{Query: q, from: s.from, steps: s.steps, opened: s.opened} // the steps refer to s
-	v.PausedSearches().Put(q.Account, s, searchBytes+roomBytes*len(s.opened)+stepBytes*len(s.steps))
+	account := s.Account
+	*s = pageSearch{conditions: s.hashConditions(), from: s.from, steps: s.steps, opened: s.opened} // the steps refer to s
+	v.PausedSearches().Put(account, s, s.estimateBytes())
+}
+
+// estimateBytes returns the memory of a paused search. The heap keeps the size
+// that it once had, and the steps that have left it.
+func (s *pageSearch) estimateBytes() int {
+	return searchBytes + roomBytes*len(s.opened) + stepBytes*cap(s.steps)
 }
 
 // resume returns the search that has paused at a cursor, or else a new one. rooms
 // are those that the page may read.
 func resume(v *state.View, q Query, from Cursor, rooms []state.SearchRoom) *pageSearch {
 	s, _ := v.PausedSearches().Take(q.Account).(*pageSearch)
-	if s == nil || s.from != from || !s.selectsSame(q) {
+	if s == nil || s.from != from || s.conditions != q.hashConditions() {
 		s = &pageSearch{from: from}
 	}
 	s.Query = q
@@ -64,9 +67,17 @@ func resume(v *state.View, q Query, from Cursor, rooms []state.SearchRoom) *page
 	return s
 }
 
-// selectsSame reports whether two queries of an account have the same conditions.
-func (q *Query) selectsSame(o Query) bool {
-	isSame := func(a, b text.Term) bool { return a.WithSigns == b.WithSigns && bytes.Equal(a.Words, b.Words) }
-	return q.Room == o.Room && q.Sender == o.Sender && q.StartMS == o.StartMS && q.EndMS == o.EndMS &&
-		slices.EqualFunc(q.Terms, o.Terms, isSame)
+var conditionsSeed = maphash.MakeSeed()
+
+// hashConditions returns a hash of what the query of an account selects.
+func (q *Query) hashConditions() uint64 {
+	var h maphash.Hash
+	h.SetSeed(conditionsSeed)
+	maphash.WriteComparable(&h, [...]uint64{q.Room, q.Sender, uint64(q.StartMS), uint64(q.EndMS)})
+	for _, term := range q.Terms {
+		maphash.WriteComparable(&h, term.WithSigns)
+		maphash.WriteComparable(&h, len(term.Words))
+		_, _ = h.Write(term.Words) // never fails
+	}
+	return h.Sum64()
 }

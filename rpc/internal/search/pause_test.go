@@ -3,9 +3,13 @@ package search
 import (
 	"fmt"
 	"math/rand/v2"
+	"runtime"
 	"testing"
+	"unsafe"
+	"weak"
 
 	"github.com/alecthomas/assert/v2"
+	"google.golang.org/protobuf/proto"
 
 	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/dev/must"
@@ -120,4 +124,45 @@ func TestPause_Edits(t *testing.T) {
 		got, _ := readFullPage(s.openView(), q, next, 2)
 		assert.Equal(t, []string{fmt.Sprint(room, 3, "parcel", 0), fmt.Sprint(room, 1, "parcel", 0)}, got)
 	}
+}
+
+// TestPause_ForgetsWords: a paused search has no time limit, so the words of its
+// query would outlast the erasure of its account, and of the messages with them.
+func TestPause_ForgetsWords(t *testing.T) {
+	const word = "hydrochlorothiazide" // too long to share an allocation
+	s := newTestState(t)
+	s.send(s.lobby, 2, word)
+	s.send(s.createRoom("order"), 1, word)
+
+	v := s.openView()
+	q := s.newQuery(word)
+	words := weak.Make(&q.Terms[0].Words[0])
+	readFullPage(v, q, Cursor{}, 1)
+
+	runtime.GC()
+	assert.True(t, words.Value() == nil, "the words are still in memory")
+	assert.True(t, v.PausedSearches().Take(s.users[1].Account) != nil, "the search has not paused")
+}
+
+// TestPause_Memory: the estimate covers the memory of a heap that was once much
+// larger.
+func TestPause_Memory(t *testing.T) {
+	const rooms, messages = 20, 2 * state.BlockSize
+	s := newTestState(t)
+	var sends []proto.Message
+	for i := range rooms {
+		sends = append(sends, &state.SendMessage{Target: state.ToRoom(s.createRoom(fmt.Sprint("r", i))), Text: "parcel"})
+	}
+	for range messages {
+		s.apply(s.users[0], sends...)
+	}
+
+	v := s.openView()
+	q := s.newQuery("parcel")
+	readFullPage(v, q, Cursor{}, rooms*messages-1)
+
+	paused := v.PausedSearches().Take(q.Account).(*pageSearch)
+	heapBytes := cap(paused.steps) * int(unsafe.Sizeof(step{}))
+	estimate := paused.estimateBytes()
+	assert.True(t, heapBytes <= estimate, "the heap alone has %d bytes, and the estimate is %d", heapBytes, estimate)
 }

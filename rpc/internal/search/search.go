@@ -100,6 +100,8 @@ type pageSearch struct {
 	hashes []uint32 // of the words and the sender; nil if no block can be skipped
 	yield  func(state.Message) bool
 
+	conditions uint64 // replaces Query between two pages
+
 	unopened []state.SearchRoom          // the room with the newest event first
 	opened   map[uint64]state.SearchRoom // by ID
 
