@@ -417,7 +417,6 @@ test("while a proxy is silent, calls wait for the socket that the page opens any
   await cluster.until(() => !page.isLive);
 
   await cluster.finish(page.sendSignal({ name: "typing" }));
-  await assert.rejects(cluster.finish(page.messages.send({}, { timeoutMs: 1_000 })), { reason: "NO_LEADER" });
   await cluster.finish(send(page));
   assert.deepEqual(cluster.takeLoad(), { ...noLoad, sockets: 1, streams: 1, socketCalls: 1 });
 });
@@ -629,4 +628,45 @@ test("only the word of a node means that it lacks a leader", async (t) => {
   await cluster.until(() => !page.lacksLeader);
   node.failure = undefined;
   await cluster.finish(held);
+});
+
+test("a change that has waited for the socket also waits for the election that it announces", async (t) => {
+  const cluster = new Cluster(t, 1);
+  const { page, node } = await cluster.openLivePage();
+  node.pause(12_000);
+  await cluster.until(() => !page.isLive);
+
+  node.frame = { ...heartbeat, electing: true };
+  const sent = send(page);
+  await cluster.until(() => page.lacksLeader);
+  await cluster.advance(3_000);
+  const { socketCalls, httpCalls } = cluster.takeLoad();
+  assert.equal(socketCalls + httpCalls, 0);
+
+  node.frame = heartbeat;
+  await cluster.finish(sent);
+});
+
+test("a call with a short time limit makes an attempt", async (t) => {
+  const cluster = new Cluster(t, 1);
+  const { page } = await cluster.openLivePage();
+  cluster.faults.network = never;
+  await cluster.until(() => !page.isLive);
+
+  cluster.faults = { handshake: never };
+  await cluster.finish(page.messages.send({ text: "hello" }, { timeoutMs: 5_000 }));
+});
+
+test("a hidden page sends its last read marker without waiting for the socket", async (t) => {
+  const cluster = new Cluster(t, 1);
+  const { page, node } = await cluster.openLivePage();
+  node.pause(12_000);
+  await cluster.until(() => !page.isLive);
+
+  globalThis.document = { hidden: true };
+  t.after(() => delete globalThis.document);
+  const marked = page.messages.markRead({});
+  await cluster.advance(100);
+  assert.equal(cluster.takeLoad().httpCalls, 1);
+  await cluster.finish(marked);
 });

@@ -14,5 +14,5 @@
   marked: MIT
   temml: MIT
 */
-import "./ui/chunk-B6BRST57.js";
-export * from "./ui/index-ZWNGQIVQ.js";
+import "./ui/chunk-CO4IRCCY.js";
+export * from "./ui/index-JYBUI2AZ.js";

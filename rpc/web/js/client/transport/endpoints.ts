@@ -11,6 +11,7 @@ import {
   slowResponse,
 } from "./retrypolicy.ts";
 import type { Socket } from "./socket.ts";
+import type { TimeLimit } from "./timelimit.ts";
 import type { Watchdog } from "./watchdog.ts";
 
 /** Endpoint is a node, together with what the client knows about its health. */
@@ -145,10 +146,10 @@ export class EndpointList {
 
   /**
    * waitForProbe waits for the result of that subscription. A proxy may have routed
-   * it to the same frozen node, so the wait leaves time for a failover.
+   * it to the same frozen node, so the wait leaves the call time for a failover.
    */
-  async waitForProbe(signal: AbortSignal) {
-    await Promise.race([this.#probe, sleep(maxSilence, signal)]);
+  async waitForProbe({ rest, ended }: TimeLimit) {
+    await Promise.race([this.#probe, sleep(Math.min(maxSilence, rest / 2), ended)]);
   }
 
   /** stopProbing lets the calls go on. */

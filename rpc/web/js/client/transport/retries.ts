@@ -138,17 +138,18 @@ export class Retries {
     const { signal, transfer, header, isSignal } = this.#call;
     const { election } = this.#session;
     for (;;) {
+      // An attempt would need a new connection, and the subscription opens one anyway.
+      // But a hidden page may be about to close.
+      if (this.#endpoints.isProbing && !globalThis.document?.hidden) {
+        if (isSignal) throw errDropped;
+        this.#lastError ??= errSilent;
+        await this.#wait(this.#endpoints.waitForProbe(this.#limit));
+      }
+
       // An attempt of a change could only delay the election.
       if (election.isRunning && this.#isChange) {
         this.#lastError = errElecting;
         await this.#wait(election.wait(this.#limit.ended));
-      }
-
-      // An attempt would need a new connection, and the subscription opens one anyway.
-      if (this.#endpoints.isProbing) {
-        if (isSignal) throw errDropped;
-        this.#lastError ??= errSilent;
-        await this.#wait(this.#endpoints.waitForProbe(this.#limit.ended));
       }
 
       if (this.#tokens) await this.#updateToken(this.#tokens);
