@@ -124,6 +124,27 @@ func TestTurnover_DeletedKeys(t *testing.T) {
 	}
 }
 
+// The leader looks for expired invitations every minute. It does not pass the
+// deleted keys of those that have ended early.
+func TestFindExpired_DeletedKeys(t *testing.T) {
+	const declined = 200
+	var passedKeys atomic.Int64
+	h := newHarnessOn(t, openCountingDB(t, &passedKeys), CurrentLevel)
+	owner := h.addUser("owner")
+	room := h.mustApply(owner, &CreateRoom{Name: "room"}).Room
+	for i := range declined {
+		name := fmt.Sprint("user", i)
+		user := h.addUser(name)
+		h.mustApply(owner, &SetRole{Room: room, Name: name, Role: RoleInvited})
+		h.mustApply(user, &LeaveRoom{Room: room})
+	}
+
+	v := h.newView()
+	passedKeys.Store(0)
+	assert.False(t, must.Get(v.HasInvitationsBefore(h.nowMS-InvitationLifetime.Milliseconds(), new(ExpiryPosition))))
+	assert.True(t, passedKeys.Load() < declined/2, "the search passes %d keys", passedKeys.Load())
+}
+
 // openCountingDB returns a store that counts its comparisons for equality. An
 // iterator makes one for each key that it passes, also for a deleted key.
 func openCountingDB(t *testing.T, count *atomic.Int64) *pebble.DB {

@@ -9,6 +9,7 @@ import "bytes"
 // ExpiryPosition is the place of the first entry that a view has found in a list.
 // The next search continues there, because a scan from the start would pass the
 // deleted keys of all earlier commands. The zero value is the start of a list.
+// All searches with one position must have the same time.
 type ExpiryPosition struct{ key []byte }
 
 // scanExpired calls f for the keys of up to limit entries from before a time.
@@ -32,8 +33,8 @@ func (v *View) findExpired(prefix []byte, beforeMS int64, at *ExpiryPosition) (f
 		lower = at.key
 	}
 
-	v.scan(lower, prefixEnd(prefix), func(k, _ []byte) bool {
-		found = bytes.Compare(k, timeBound(prefix, beforeMS)) < 0
+	v.scan(lower, timeBound(prefix, beforeMS), func(k, _ []byte) bool {
+		found = true
 		at.key = bytes.Clone(k)
 		return false
 	})
