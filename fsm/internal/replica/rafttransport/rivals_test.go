@@ -127,6 +127,9 @@ func TestRivals_CannotSend(t *testing.T) {
 		rivals, _ := startRivals(t, 0)
 		time.Sleep(2 * testHeartbeatTimeout) // both are candidates
 		rivals[1].reach(rivals[0])
-		assert.Equal(t, "b", waitLeader(t, rivals).id)
+
+		// After the rank has ended, raft asks again within two timeouts.
+		time.Sleep(8*testHeartbeatTimeout + time.Millisecond)
+		assert.Equal(t, raft.Leader, rivals[1].raft.State())
 	})
 }
