@@ -75,11 +75,7 @@ func (l *logLimit) apply(run *raftRun) (snapshotDue bool, err error) {
 		bytes = short
 	}
 
-	c := run.ReloadableConfig()
-	if keep := min(l.size.TrailingLogs(bytes), run.config.TrailingLogs); keep != c.TrailingLogs {
-		c.TrailingLogs = keep
-		err = run.ReloadConfig(c)
-	}
+	err = run.replication.SetTrailingLogs(min(l.size.TrailingLogs(bytes), run.config.TrailingLogs))
 
 	snapshotDue = l.size.BytesAfter(l.lastRequest) >= l.snapshotBytes
 	if !snapshotDue {

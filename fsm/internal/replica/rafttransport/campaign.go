@@ -39,12 +39,14 @@ type campaigner struct {
 	timeout time.Duration // Options.HeartbeatTimeout
 	wake    chan struct{} // one slot; ends the wait of run
 
+	sendPreVote func(raft.ServerID, raft.ServerAddress, *raft.RequestPreVoteRequest, *raft.RequestPreVoteResponse) error
+
 	election electionWatch
 
 	mu          sync.Mutex                  // guards the fields below
 	request     *raft.RequestPreVoteRequest // of the running campaign, or nil
-	raftRequest *raft.RequestPreVoteRequest // see recordRaftRequest; may be nil
-	raftAskedAt time.Time                   // for the first time in the term of raftRequest
+	slowRequest *raft.RequestPreVoteRequest // see recordSlowRequest; may be nil
+	slowAskedAt time.Time                   // for the first time in the term of slowRequest
 	wonTerm     uint64                      // of the last election that this node has begun
 	wonAt       time.Time
 	yieldsUntil time.Time // see yield
@@ -188,7 +190,7 @@ func (c *campaigner) askVoter(
 ) {
 	for retries := 0; ; retries++ {
 		var resp raft.RequestPreVoteResponse
-		if err := c.inbox.network.RequestPreVote(s.ID, s.Address, req, &resp); err == nil && resp.Granted {
+		if err := c.sendPreVote(s.ID, s.Address, req, &resp); err == nil && resp.Granted {
 			c.recordLeaderless(s.ID)
 			granted <- struct{}{}
 			return

@@ -10,27 +10,19 @@ import (
 // the vote. So of two nodes that ask each other, one outranks the other and
 // rejects it, while the other grants the pre-vote and yields.
 //
-// On overloaded nodes, a round trip can outlast the campaigns, and the requests
-// of raft itself then cross. These count in the same way.
+// On overloaded nodes, a round trip can outlast a campaign, and the requests of
+// raft itself then cross, too. So their requests count for slowTimeouts.
 //
 // The invariant is that a node only rejects more pre-votes than raft would, which
 // changes no term, no vote and no log. It does so for a limited time in each term,
 // so a node that cannot win does not block the others.
-
-// raftRankTimeouts is the time for which a request of raft outranks rivals, in
-// heartbeat timeouts. An overloaded node waits as long for a response.
-const raftRankTimeouts = 6
 
 // RequestPreVote sends a request of raft, which asks for pre-votes by itself
 // once it is a candidate.
 func (t *Transport) RequestPreVote(
 	id raft.ServerID, address raft.ServerAddress, req *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse,
 ) error {
-	if t.isOverloaded() {
-		t.inbox.campaigner.recordRaftRequest(req)
-	}
-
-	err := t.outbox.RequestPreVote(id, address, req, resp)
+	err := t.sendPreVote(id, address, req, resp)
 	if err == nil && resp.Granted && t.raft.Load() != nil {
 		t.inbox.campaigner.recordLeaderless(id)
 	}
@@ -42,17 +34,17 @@ func (t *Transport) RequestVote(
 	id raft.ServerID, address raft.ServerAddress, req *raft.RequestVoteRequest, resp *raft.RequestVoteResponse,
 ) error {
 	t.inbox.campaigner.recordElection(req.Term)
-	return t.outbox.RequestVote(id, address, req, resp)
+	return t.sendVote(id, address, req, resp)
 }
 
-// recordRaftRequest notes that raft asks for pre-votes.
-func (c *campaigner) recordRaftRequest(req *raft.RequestPreVoteRequest) {
+// recordSlowRequest notes that this node asks for pre-votes while it is overloaded.
+func (c *campaigner) recordSlowRequest(req *raft.RequestPreVoteRequest) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.raftRequest == nil || c.raftRequest.Term != req.Term {
-		c.raftAskedAt = time.Now()
+	if c.slowRequest == nil || c.slowRequest.Term != req.Term {
+		c.slowAskedAt = time.Now()
 	}
-	c.raftRequest = req
+	c.slowRequest = req
 }
 
 // recordElection notes that this node begins the election of a term.
@@ -78,8 +70,8 @@ func (c *campaigner) outranks(rival *raft.RequestPreVoteRequest) bool {
 	}
 
 	own := c.request
-	if own == nil && time.Since(c.raftAskedAt) < raftRankTimeouts*c.timeout {
-		own = c.raftRequest
+	if own == nil && time.Since(c.slowAskedAt) < slowTimeouts*c.timeout {
+		own = c.slowRequest
 	}
 	if own == nil || own.Term != rival.Term {
 		return false
@@ -102,5 +94,5 @@ func (c *campaigner) endRivalry() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.yieldsUntil = time.Time{}
-	c.raftRequest = nil
+	c.slowRequest = nil
 }

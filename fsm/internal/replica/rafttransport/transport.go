@@ -11,7 +11,8 @@
 //     so that it can be limited.
 //   - A server learns that it has no vote only after that is committed.
 //   - An election begins as soon as a quorum has lost its leader.
-//   - An overloaded leader waits longer for its followers before it steps down.
+//   - An overloaded candidate waits longer for votes, and an overloaded leader for
+//     its followers.
 //
 // DESIGN.md has the invariant and the gain of each mechanism.
 package rafttransport
@@ -89,6 +90,8 @@ type Transport struct {
 
 	timeout      time.Duration // Options.HeartbeatTimeout
 	isOverloaded func() bool
+	lateVotes    lateVotes
+	reloadMu     sync.Mutex // orders the calls of ReloadConfig
 
 	mu            sync.Mutex // guards the fields below
 	followers     map[raft.ServerID]*followerProgress
@@ -158,10 +161,11 @@ func NewTransport(network Network, o Options) *Transport {
 		},
 	}
 	t.inbox.campaigner = &campaigner{
-		inbox:   t.inbox,
-		localID: o.LocalID,
-		timeout: o.HeartbeatTimeout,
-		wake:    make(chan struct{}, 1),
+		inbox:       t.inbox,
+		localID:     o.LocalID,
+		timeout:     o.HeartbeatTimeout,
+		wake:        make(chan struct{}, 1),
+		sendPreVote: t.sendPreVote,
 	}
 	return t
 }
