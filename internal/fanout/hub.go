@@ -14,6 +14,7 @@ package fanout
 
 import (
 	"errors"
+	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -490,27 +491,19 @@ func (h *Hub) IsLate() bool { return h.resumed.delay() >= maxWakeDelay }
 
 // WakeAll calls [Subscription.Wake] for all subscriptions.
 func (h *Hub) WakeAll() {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	for _, subscriptions := range h.accounts {
-		for s := range subscriptions {
-			s.Wake()
-		}
+	for _, s := range h.Subscriptions() {
+		s.Wake()
 	}
 }
 
-// WakeAllInTurns is like [Hub.WakeAll], but wakes only a few subscriptions in
-// each round of the scheduler. Use it if their clients will respond with calls.
-// These calls lengthen the next round, so the node gets them only as fast as it
-// takes them.
-func (h *Hub) WakeAllInTurns() {
+// Subscriptions returns all subscriptions that are not closed.
+func (h *Hub) Subscriptions() (all []*Subscription) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for _, subscriptions := range h.accounts {
-		for s := range subscriptions {
-			h.crowds.Add(s.wakeHere)
-		}
+		all = slices.AppendSeq(all, maps.Keys(subscriptions))
 	}
+	return all
 }
 
 // Next waits for events, for signals or for [Subscription.Wake]. It returns the

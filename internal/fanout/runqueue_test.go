@@ -7,8 +7,6 @@ import (
 	"time"
 
 	"github.com/alecthomas/assert/v2"
-
-	"example.com/chat/internal/state"
 )
 
 // Functions that block delay no other function.
@@ -71,21 +69,5 @@ func TestRunQueue_Spares(t *testing.T) {
 
 		synctest.Wait()
 		assert.Zero(t, len(h.resumed.waiting)+len(h.crowds.waiting))
-	})
-}
-
-// Also a subscriber with a goroutine of its own waits for its turn.
-func TestHub_WakeAllInTurns(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		h := NewHub()
-		s := h.Subscribe(state.Actor{Account: 1, Session: 1})
-		h.crowds.spares = 1 // as if that goroutine got no CPU
-
-		h.WakeAllInTurns()
-		synctest.Wait()
-		assert.Equal(t, 0, len(s.wake))
-
-		h.crowds.run()
-		assert.Equal(t, 1, len(s.wake))
 	})
 }

@@ -3,6 +3,7 @@ package handler
 import (
 	"context"
 	"fmt"
+	"net/netip"
 	"time"
 
 	"example.com/chat/internal/base/chaterr"
@@ -47,8 +48,23 @@ func (s *Service) updateStall() {
 	case stalled && !wasStalled, electing && !wasElecting:
 		s.options.Hub.WakeAll()
 	case wasElecting && !electing:
-		// All waiting changes at once would keep the new leader from its first commit.
-		s.options.Hub.WakeAllInTurns()
+		go s.announceLeader()
+	}
+}
+
+// announceLeader wakes the streams after an election, and their clients then send
+// the changes that have waited. An overloaded node would read all of these before
+// it finished the first. So each stream takes a turn in the queue, like the call
+// that will follow. Its next frame, at the latest a heartbeat, has the news anyway.
+func (s *Service) announceLeader() {
+	ctx, cancel := context.WithTimeout(s.servingContext(context.Background()), heartbeatInterval)
+	defer cancel()
+
+	for _, sub := range s.options.Hub.Subscriptions() {
+		if ctx.Err() == nil {
+			_ = s.options.Queue.WaitCall(ctx, netip.Prefix{}, 0) // a stream without a turn must wake, too
+		}
+		sub.Wake()
 	}
 }
 

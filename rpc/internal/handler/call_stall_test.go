@@ -96,3 +96,37 @@ func TestSubscribe_Election(t *testing.T) {
 		assert.True(t, time.Since(opened) <= heartbeatInterval, "the election has moved the heartbeat")
 	})
 }
+
+// After an election, each stream of an overloaded node takes a turn in the queue
+// before it lets its client send.
+func TestSubscribe_LeaderInTurns(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const turn = 100 * time.Millisecond
+		h := newTestHost(t, zap.NewNop())
+		h.options.IsElecting = func() bool { return true }
+		h.UpdateHealth(false, false)
+
+		var announced atomic.Int64
+		for _, name := range []string{"ann", "bob", "cy"} {
+			stream, _ := h.mustSubscribe(h.newUser(name), "")
+			go func() {
+				for frame, err := stream.Recv(); err == nil; frame, err = stream.Recv() {
+					if !frame.Electing {
+						announced.Add(1)
+						return
+					}
+				}
+			}()
+		}
+		synctest.Wait()
+
+		h.options.Queue = overload.NewTestQueue(func() { time.Sleep(turn) })
+		h.options.IsElecting = func() bool { return false }
+		h.UpdateHealth(false, false)
+		for want := range int64(4) {
+			synctest.Wait()
+			assert.Equal(t, want, announced.Load())
+			time.Sleep(turn)
+		}
+	})
+}
