@@ -48,7 +48,9 @@ func (c *Client) discoverNodes() {
 		// that connection.
 		for retries := 0; ; retries++ {
 			wasElecting := c.endpoints.election.IsRunning()
-			c.endpoints.election.Wait(c.ctx) // until then, no node is ready
+			if wasElecting || !c.endpoints.isNodeLeaving.Load() {
+				c.endpoints.election.Wait(c.ctx) // until then, no node is ready
+			}
 
 			// A slow cluster gets only the requests of an idle client. After an
 			// election, it first needs its time for the changes that have waited.

@@ -166,6 +166,69 @@ func TestElection_Suspected(t *testing.T) {
 	})
 }
 
+// Its changes and its discovery wait for that, too, unless the node's response is
+// an error.
+func TestElection_SuspectedChangesWait(t *testing.T) {
+	const delay = retry.MinTimeout - retry.MinBackoff
+	for name, tt := range map[string]struct {
+		respond func(subscribeServer) error
+		latest  time.Duration
+	}{
+		"frame": {
+			respond: func(s subscribeServer) error { return sendFrames(nil, messageFrame(1, 0))(0, nil, s) },
+			latest:  minResumeDelay + delay, // without the jitter
+		},
+		"error": {
+			respond: func(subscribeServer) error { return wireError(chaterr.ErrLimit) },
+			latest:  2 * delay, // with the backoff
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := newFakeCluster(t)
+				a := c.startNode("a:1")
+				b := c.startNode("b:1")
+				a.subscribe = sendFrames(nil, messageFrame(1, 0))
+				b.subscribe = func(_ int, _ *chatpb.SubscribeRequest, s subscribeServer) error {
+					sleepContext(s.Context(), delay)
+					return tt.respond(s)
+				}
+				cl := c.newClient(a, b)
+				must.Get(cl.Subscribe(t.Context(), SubscribeOptions{}))
+				synctest.Wait()
+
+				start := time.Now()
+				b.getStatus = func(context.Context) (*chatpb.GetStatusResponse, error) {
+					assert.True(t, time.Since(start) >= delay, "the discovery has not waited")
+					return newStatus(true), nil
+				}
+				a.kill()
+				synctest.Wait()
+				assert.NoError(t, trySend(t.Context(), cl))
+				took := time.Since(start)
+				assert.True(t, delay <= took && took <= tt.latest, "the send took %v", took)
+			})
+		})
+	}
+}
+
+// A closed subscription brings no frame, so the changes go on.
+func TestElection_SuspectedAndClosed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newFakeCluster(t)
+		a := c.startNode("a:1")
+		b := c.startNode("b:1")
+		a.subscribe = sendFrames(nil, messageFrame(1, 0))
+		cl := c.newClient(a, b)
+		events := must.Get(cl.Subscribe(t.Context(), SubscribeOptions{}))
+
+		a.kill()
+		synctest.Wait()
+		must.Do(events.Close())
+		assert.False(t, cl.endpoints.election.IsPossible())
+	})
+}
+
 // A rejection for lack of a leader causes no immediate request for the nodes. A
 // drain does.
 func TestElection_Discovery(t *testing.T) {

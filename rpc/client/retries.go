@@ -131,20 +131,26 @@ func (r *retries) beginAttempt(size int) (attempt, error) {
 	return attempt{waitLimit: limit, token: r.token.value, size: size, start: time.Now()}, nil
 }
 
-var errElecting = fmt.Errorf("%w: the cluster is electing a leader", chaterr.ErrNoLeader)
+var (
+	errElecting     = fmt.Errorf("%w: the cluster is electing a leader", chaterr.ErrNoLeader)
+	errReconnecting = fmt.Errorf("%w: the connection has broken, and no node has responded since", chaterr.ErrNoLeader)
+)
 
-// awaitElection holds a change back while the cluster elects, because an attempt
-// could only delay the election. It fails if the time of the call ends first.
+// awaitElection holds a change back while the cluster may be electing, because an
+// attempt could only delay the election. It fails if the time of the call ends first.
 func (r *retries) awaitElection() error {
 	election := &r.client.endpoints.election
-	if !r.kind.IsStored() || !election.IsRunning() {
+	if !r.kind.IsStored() || !election.IsPossible() {
 		return nil
 	}
 	if err := r.limitTime(false); err != nil {
 		return err
 	}
 
-	r.lastErr = errElecting
+	r.lastErr = errReconnecting
+	if election.IsRunning() {
+		r.lastErr = errElecting
+	}
 	if !election.Wait(r.ctx) {
 		return r.giveUpError(r.lastErr)
 	}

@@ -29,6 +29,7 @@ func TestElection_SuspicionExpires(t *testing.T) {
 		assert.False(t, e.IsRunning())
 
 		time.Sleep(time.Millisecond)
+		synctest.Wait()
 		assert.False(t, e.IsPossible())
 	})
 }

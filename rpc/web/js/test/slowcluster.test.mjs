@@ -603,6 +603,61 @@ test("a page that has lost its node drops signals until the next frame", async (
   assert.ok(await cluster.signalArrives(page));
 });
 
+for (const size of [1, 3]) {
+  test(`its changes wait for the next socket, which they open at once, with ${size} endpoints`, async (t) => {
+    const cluster = new Cluster(t, size);
+    const { page, node } = await cluster.openLivePage();
+    t.mock.method(Math, "random", () => 0.99); // the longest spread
+    for (const socket of node.openSockets) socket.onerror();
+    await cluster.until(() => !page.isLive);
+
+    const time = await cluster.finish(send(page));
+    assert.deepEqual(cluster.takeLoad(), { ...noLoad, sockets: 1, streams: 1, socketCalls: 1 });
+    assert.equal(time, costs.sockets + costs.streams + costs.socketCalls);
+  });
+}
+
+test("they go on if that socket never opens, and a hidden page does not wait", async (t) => {
+  const cluster = new Cluster(t, 3);
+  const { page, node } = await cluster.openLivePage();
+  cluster.faults.handshake = never;
+  for (const socket of node.openSockets) socket.onerror();
+  await cluster.until(() => !page.isLive);
+
+  globalThis.document = { hidden: true };
+  t.after(() => delete globalThis.document);
+  assert.equal(await cluster.finish(send(page)), costs.httpCalls);
+
+  globalThis.document.hidden = false;
+  assert.ok((await cluster.finish(send(page))) <= 8_000 + costs.httpCalls);
+});
+
+test("a page tries a second socket if a load balancer has picked its dead node again", async (t) => {
+  const cluster = new Cluster(t, 1);
+  const { page, node } = await cluster.openLivePage();
+  cluster.faults.handshake = async () => {
+    cluster.faults = {};
+    throw new Error("refused");
+  };
+  for (const socket of node.openSockets) socket.onerror();
+  await cluster.until(() => !page.isLive);
+
+  await cluster.finish(send(page));
+  assert.deepEqual(cluster.takeLoad(), { ...noLoad, sockets: 1, streams: 1, socketCalls: 1 });
+});
+
+test("in a long silence, only the subscription makes attempts", async (t) => {
+  const cluster = new Cluster(t, 1);
+  const { page, node } = await cluster.openLivePage();
+  node.pause(60_000);
+  await cluster.advance(25_000);
+  cluster.takeLoad();
+
+  await assert.rejects(cluster.finish(send(page)), { reason: "NO_LEADER" });
+  assert.equal(cluster.takeLoad().httpCalls, 0);
+  await cluster.finish(send(page));
+});
+
 test("changes leave a node that freezes during an election", async (t) => {
   const cluster = new Cluster(t, 3);
   const { page, node } = await beginElection(cluster);

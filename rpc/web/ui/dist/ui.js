@@ -14,5 +14,5 @@
   marked: MIT
   temml: MIT
 */
-import "./ui/chunk-CO4IRCCY.js";
-export * from "./ui/index-JYBUI2AZ.js";
+import "./ui/chunk-QCNTVSVL.js";
+export * from "./ui/index-U7ZWOFF5.js";

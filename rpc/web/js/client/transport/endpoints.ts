@@ -1,3 +1,4 @@
+import { untilAborted } from "../base/abort.ts";
 import { steadyNow } from "../base/clock.ts";
 import type { Failure } from "../base/errors.ts";
 import { onReturn, sleep } from "../base/sleep.ts";
@@ -51,6 +52,7 @@ export class EndpointList {
   /** Set from the timeout of a subscription until any attempt has another result. */
   #probe?: Promise<void>;
   #endProbe = () => {};
+  #probeStart = 0; // as in steadyNow
 
   constructor(baseUrls: string[]) {
     // A random order distributes the clients over the nodes, and the clients of
@@ -147,9 +149,13 @@ export class EndpointList {
   /**
    * waitForProbe waits for the result of that subscription. A proxy may have routed
    * it to the same frozen node, so the wait leaves the call time for a failover.
+   * After maxPatience, the whole cluster is rather frozen, and would only have to
+   * read the abandoned attempts when it continues.
    */
   async waitForProbe({ rest, ended }: TimeLimit) {
-    await Promise.race([this.#probe, sleep(Math.min(maxSilence, rest / 2), ended)]);
+    const mayFailOver = steadyNow() - this.#probeStart < maxPatience;
+    if (mayFailOver) await Promise.race([this.#probe, sleep(Math.min(maxSilence, rest / 2), ended)]);
+    else if (this.#probe) await untilAborted(this.#probe, ended);
   }
 
   /** stopProbing lets the calls go on. */
@@ -175,8 +181,9 @@ export class EndpointList {
     e.isSilent = timedOut;
 
     if (!timedOut) this.stopProbing();
-    else if (isFrozen && e.lastHeard && e.watchdogs.has(watchdog)) {
-      this.#probe ??= new Promise((resolve) => (this.#endProbe = resolve));
+    else if (isFrozen && e.lastHeard && e.watchdogs.has(watchdog) && !this.#probe) {
+      this.#probe = new Promise((resolve) => (this.#endProbe = resolve));
+      this.#probeStart = now;
     }
 
     // The backoff of one node can end while a call waits for another node. So

@@ -140,15 +140,16 @@ export class Retries {
     for (;;) {
       // An attempt would need a new connection, and the subscription opens one anyway.
       // But a hidden page may be about to close.
-      if (this.#endpoints.isProbing && !globalThis.document?.hidden) {
+      const waitsForStream = !globalThis.document?.hidden;
+      if (waitsForStream && this.#endpoints.isProbing) {
         if (isSignal) throw errDropped;
         this.#lastError ??= errSilent;
         await this.#wait(this.#endpoints.waitForProbe(this.#limit));
       }
 
       // An attempt of a change could only delay the election.
-      if (election.isRunning && this.#isChange) {
-        this.#lastError = errElecting;
+      if (this.#isChange && (waitsForStream ? election.isPossible : election.isRunning)) {
+        this.#lastError = election.isRunning ? errElecting : errSilent;
         await this.#wait(election.wait(this.#limit.ended));
       }
 

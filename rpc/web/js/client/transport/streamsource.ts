@@ -1,8 +1,10 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
+import { Code, ConnectError } from "@connectrpc/connect";
 import type { Endpoint } from "./endpoints.ts";
 import { steadyNow } from "../base/clock.ts";
 import { Streak, toFailure } from "../base/errors.ts";
 import type { SubscribeRequestSchema, SubscribeResponse } from "../../gen/raftchat/v1/event_pb.ts";
+import { minTimeout } from "./retrypolicy.ts";
 import { Socket, type SocketEnd } from "./socket.ts";
 import { readStream } from "./stream.ts";
 import type { Attempt } from "./watchdog.ts";
@@ -47,7 +49,9 @@ type Request = MessageInitShape<typeof SubscribeRequestSchema>;
  *
  * A browser does not tell why a handshake has failed. So the same attempt
  * continues over HTTP. If that fails too, the node is down. If it works,
- * something blocks sockets, and the source tries them again after a backoff.
+ * something blocks sockets, and the source tries them again after a backoff. But
+ * the first refusal after a working socket ends the attempt, because a load
+ * balancer has probably picked the node that has just died.
  */
 export class StreamSource {
   /** The sockets remain while nodes reject the stream, as in an election. */
@@ -79,11 +83,13 @@ export class StreamSource {
     // Some proxies never respond to a handshake, so the stream starts over HTTP
     // while the handshake continues. But if sockets have worked before, the node
     // is rather slow, and a second connection would only burden it.
-    const waitTime = this.#hasWorked ? Infinity : timeout / 2;
-    if (await socket?.waitUntilOpen(waitTime, attempt.signal)) {
+    const hadWorked = this.#hasWorked;
+    if (await socket?.waitUntilOpen(hadWorked ? Infinity : timeout / 2, attempt.signal)) {
       attempt.watchdog.resume();
       needsHttp = yield* this.#readSocket(socket!, endpoint, request, attempt);
       if (!needsHttp) return;
+    } else if (hadWorked && socket?.state === "ended" && steadyNow() - socket.startTime < minTimeout) {
+      throw new ConnectError("the connection was refused", Code.Unavailable);
     }
 
     for await (const frame of this.#readHttp(endpoint, request, attempt)) {

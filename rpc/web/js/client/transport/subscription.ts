@@ -19,8 +19,8 @@ const maxLimitedTime = 60_000;
 /**
  * All clients of a failed node lose their streams in the same moment, and must
  * not return together. So each client waits for a random part of this many
- * milliseconds. Calls do not wait. Nobody watches a hidden page, so it waits
- * longer, but continues as soon as it becomes visible.
+ * milliseconds, or until it makes a change. Nobody watches a hidden page, so it
+ * waits longer, but continues as soon as it becomes visible.
  */
 const reconnectSpread = 500;
 const hiddenReconnectSpread = 3_000;
@@ -60,6 +60,7 @@ export async function* subscribe(
   const close = () => {
     source.close();
     t.endpoints.stopProbing();
+    t.session.election.dismiss();
   };
   o.signal.addEventListener("abort", close);
   try {
@@ -143,6 +144,7 @@ async function* readStreams(
       const failure = toFailure(err);
       const { error, errorClass } = failure;
       cause = watchdog.timedOut ? new ChatError("NO_LEADER", `${endpoint.baseUrl} has not responded`) : error;
+      if (failure.byChat || failure.denied) t.session.election.dismiss();
       if (tokens?.markFailed(failure)) continue;
       if (hasFrames && error.reason === "STREAM_EXPIRED") continue;
 
@@ -170,7 +172,7 @@ async function* readStreams(
       if (electionStart !== undefined) t.session.election.record(false);
     }
 
-    if (hasBroken) t.session.election.suspect();
+    const delayEnded = hasBroken ? anySignal(o.signal, t.session.election.suspect()) : o.signal;
 
     // A node without a leader still responds, so the subscription remains live
     // while it tries each other node once.
@@ -180,6 +182,6 @@ async function* readStreams(
 
     const spread = globalThis.document?.hidden && fields.away ? hiddenReconnectSpread : reconnectSpread;
     const delay = 20 + (hasFrames ? Math.random() * spread : 0);
-    await t.endpoints.waitForRetry(o.signal, delay).catch(() => {}); // aborted
+    await t.endpoints.waitForRetry(delayEnded, delay).catch(() => {}); // aborted
   }
 }
