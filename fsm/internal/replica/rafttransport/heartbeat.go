@@ -39,6 +39,7 @@ type heartbeatCall struct {
 func (t *Transport) sendHeartbeat(
 	id raft.ServerID, address raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
 ) error {
+	t.recordVictory(req.Term)
 	contact := t.contactOf(id, req.Term)
 	call := t.startHeartbeat(id, address, *req, contact)
 

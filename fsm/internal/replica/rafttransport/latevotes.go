@@ -53,9 +53,9 @@ type preVoteQuestion struct {
 
 // electionCalls describes the requests for votes in one term.
 type electionCalls struct {
-	term     uint64
-	open     int
-	isDenied bool
+	term   uint64
+	open   int
+	isOver bool // a voter has denied its vote, or this node has won
 }
 
 // sendPreVote asks for a pre-vote, for raft or for a campaign.
@@ -118,9 +118,22 @@ func (t *Transport) sendVote(
 	err := t.outbox.RequestVote(id, address, req, resp)
 	t.updateElection(req.Term, func(e *electionCalls) {
 		e.open--
-		e.isDenied = e.isDenied || (err == nil && !resp.Granted)
+		e.isOver = e.isOver || (err == nil && !resp.Granted)
 	})
 	return err
+}
+
+// recordVictory ends the wait for the other votes of a term, because raft also
+// takes the election timeout for a transfer of its leadership.
+func (t *Transport) recordVictory(term uint64) {
+	v := &t.lateVotes
+	v.mu.Lock()
+	isWaiting := v.election.open > 0 && !v.election.isOver
+	v.mu.Unlock()
+
+	if isWaiting {
+		t.updateElection(term, func(e *electionCalls) { e.isOver = true })
+	}
 }
 
 // updateElection changes the calls of a term, and gives raft the time for them.
@@ -138,7 +151,7 @@ func (t *Transport) updateElection(term uint64, change func(*electionCalls)) {
 		change(&v.election)
 	}
 
-	if v.election.open > 0 && !v.election.isDenied {
+	if v.election.open > 0 && !v.election.isOver {
 		t.setElectionTimeout(slowTimeouts * t.timeout)
 	} else {
 		t.setElectionTimeout(t.timeout)

@@ -146,3 +146,23 @@ func TestLateVotes_Denial(t *testing.T) {
 		assert.Equal(t, 7, r.ReloadableConfig().TrailingLogs)
 	})
 }
+
+// Neither does a winner wait, whose heartbeats show that it leads.
+func TestLateVotes_Victory(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		rivals, _ := startRivals(t, 0)
+		r := rivals[0].raft
+		transport := newTestTransport(splitVotes{&recordingTransport{}})
+		transport.isOverloaded = func() bool { return true }
+		transport.raft.Store(r)
+
+		req := &raft.RequestVoteRequest{Term: 3}
+		go func() { _ = transport.sendVote("c", "address", req, new(raft.RequestVoteResponse)) }()
+		synctest.Wait()
+		for i, want := range []time.Duration{slowTimeouts * testHeartbeatTimeout, testHeartbeatTimeout} {
+			heartbeat := &raft.AppendEntriesRequest{Term: uint64(2 + i)} // the first one is of an earlier term
+			must.Do(transport.AppendEntries("b", "address", heartbeat, new(raft.AppendEntriesResponse)))
+			assert.Equal(t, want, r.ReloadableConfig().ElectionTimeout)
+		}
+	})
+}
