@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/netip"
+	"slices"
 	"time"
 
 	"example.com/chat/internal/base/chaterr"
@@ -23,6 +24,10 @@ import (
 // stall. Without CPU time, all nodes lag and miss each other's responses. Their
 // clients would only change places, and each move costs a new connection.
 const overloadedStallTime = 10 * time.Second
+
+// maxAnnouncementTurns limits the turns of announceLeader. Most of many thousand
+// streams are idle, and would only delay the others.
+const maxAnnouncementTurns = 512
 
 // errStalled sends a client to another node. Its text names no nodes, because
 // unauthenticated clients can receive it.
@@ -54,17 +59,20 @@ func (s *Service) updateStall() {
 
 // announceLeader wakes the streams after an election, and their clients then send
 // the changes that have waited. An overloaded node would read all of these before
-// it finished the first. So each stream takes a turn in the queue, like the call
-// that will follow. Its next frame, at the latest a heartbeat, has the news anyway.
+// it finished the first. So the streams take turns in the queue, like the calls
+// that will follow. Their next frame, at the latest a heartbeat, has the news anyway.
 func (s *Service) announceLeader() {
 	ctx, cancel := context.WithTimeout(s.servingContext(context.Background()), heartbeatInterval)
 	defer cancel()
 
-	for _, sub := range s.options.Hub.Subscriptions() {
+	all := s.options.Hub.Subscriptions()
+	for group := range slices.Chunk(all, len(all)/maxAnnouncementTurns+1) {
 		if ctx.Err() == nil {
 			_ = s.options.Queue.WaitCall(ctx, netip.Prefix{}, 0) // a stream without a turn must wake, too
 		}
-		sub.Wake()
+		for _, sub := range group {
+			sub.Wake()
+		}
 	}
 }
 
