@@ -212,6 +212,27 @@ func TestElection_SuspectedChangesWait(t *testing.T) {
 	}
 }
 
+// A change in OnError does not wait for the subscription that has called it.
+func TestElection_ChangeInOnError(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newFakeCluster(t)
+		a := c.startNode("a:1")
+		b := c.startNode("b:1")
+		a.subscribe = sendFrames(nil, messageFrame(1, 0))
+		b.subscribe = func(_ int, _ *chatpb.SubscribeRequest, s subscribeServer) error { return waitDone(s.Context()) }
+		cl := c.newClient(a, b)
+
+		isHeld := make(chan bool, 10)
+		events := must.Get(cl.Subscribe(t.Context(), SubscribeOptions{
+			OnError: func(error) { isHeld <- cl.endpoints.election.IsPossible() },
+		}))
+		a.kill()
+		assert.False(t, <-isHeld) // the break
+		assert.False(t, <-isHeld) // the timeout at b
+		must.Do(events.Close())
+	})
+}
+
 // A closed subscription brings no frame, so the changes go on.
 func TestElection_SuspectedAndClosed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -613,23 +613,40 @@ for (const size of [1, 3]) {
 
     const time = await cluster.finish(send(page));
     assert.deepEqual(cluster.takeLoad(), { ...noLoad, sockets: 1, streams: 1, socketCalls: 1 });
-    assert.equal(time, costs.sockets + costs.streams + costs.socketCalls);
+    const backoff = size === 1 ? 100 : 50;
+    assert.equal(time, backoff + costs.sockets + costs.streams + costs.socketCalls);
   });
 }
 
-test("they go on if that socket never opens, and a hidden page does not wait", async (t) => {
+test("they go on if that socket never opens, and at once if the page is hidden", async (t) => {
   const cluster = new Cluster(t, 3);
+  globalThis.document = Object.assign(new EventTarget(), { hidden: false });
+  t.after(() => delete globalThis.document);
   const { page, node } = await cluster.openLivePage();
   cluster.faults.handshake = never;
   for (const socket of node.openSockets) socket.onerror();
   await cluster.until(() => !page.isLive);
 
-  globalThis.document = { hidden: true };
-  t.after(() => delete globalThis.document);
+  const waiting = send(page);
+  await cluster.advance(100);
+  document.hidden = true;
+  document.dispatchEvent(new Event("visibilitychange"));
+  assert.equal(await cluster.finish(waiting), costs.httpCalls);
   assert.equal(await cluster.finish(send(page)), costs.httpCalls);
 
-  globalThis.document.hidden = false;
+  document.hidden = false;
   assert.ok((await cluster.finish(send(page))) <= 8_000 + costs.httpCalls);
+});
+
+test("they do not wait for the backoff of a subscription that keeps failing", async (t) => {
+  const cluster = new Cluster(t, 1);
+  const { page, node } = await cluster.openLivePage();
+  cluster.faults.network = () => Promise.reject(new TypeError("refused"));
+  for (const socket of node.openSockets) socket.onerror();
+  await cluster.advance(3_000);
+
+  cluster.faults = {};
+  assert.equal(await cluster.finish(send(page)), costs.httpCalls);
 });
 
 test("a page tries a second socket if a load balancer has picked its dead node again", async (t) => {
@@ -646,16 +663,16 @@ test("a page tries a second socket if a load balancer has picked its dead node a
   assert.deepEqual(cluster.takeLoad(), { ...noLoad, sockets: 1, streams: 1, socketCalls: 1 });
 });
 
-test("in a long silence, only the subscription makes attempts", async (t) => {
+test("in a long silence, a call makes its first attempt after half of its time", async (t) => {
   const cluster = new Cluster(t, 1);
   const { page, node } = await cluster.openLivePage();
-  node.pause(60_000);
+  node.pause(50_000);
   await cluster.advance(25_000);
   cluster.takeLoad();
 
-  await assert.rejects(cluster.finish(send(page)), { reason: "NO_LEADER" });
-  assert.equal(cluster.takeLoad().httpCalls, 0);
-  await cluster.finish(send(page));
+  const sent = send(page);
+  assert.equal(await cluster.until(() => cluster.load.httpCalls), 15_000);
+  await cluster.finish(sent);
 });
 
 test("changes leave a node that freezes during an election", async (t) => {

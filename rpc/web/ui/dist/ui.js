@@ -14,5 +14,5 @@
   marked: MIT
   temml: MIT
 */
-import "./ui/chunk-QCNTVSVL.js";
-export * from "./ui/index-U7ZWOFF5.js";
+import "./ui/chunk-Y5CQV3GO.js";
+export * from "./ui/index-ELIMC3HG.js";

@@ -281,7 +281,7 @@ export class Client {
   }
 
   /**
-   * waitForElection returns when no node says that the cluster elects.
+   * waitForElection returns when the client no longer holds its changes back.
    *
    * @internal
    */

@@ -1,4 +1,3 @@
-import { untilAborted } from "../base/abort.ts";
 import { steadyNow } from "../base/clock.ts";
 import type { Failure } from "../base/errors.ts";
 import { onReturn, sleep } from "../base/sleep.ts";
@@ -150,12 +149,11 @@ export class EndpointList {
    * waitForProbe waits for the result of that subscription. A proxy may have routed
    * it to the same frozen node, so the wait leaves the call time for a failover.
    * After maxPatience, the whole cluster is rather frozen, and would only have to
-   * read the abandoned attempts when it continues.
+   * read the abandoned attempts when it continues. But perhaps only streams hang.
    */
   async waitForProbe({ rest, ended }: TimeLimit) {
-    const mayFailOver = steadyNow() - this.#probeStart < maxPatience;
-    if (mayFailOver) await Promise.race([this.#probe, sleep(Math.min(maxSilence, rest / 2), ended)]);
-    else if (this.#probe) await untilAborted(this.#probe, ended);
+    const limit = steadyNow() - this.#probeStart < maxPatience ? maxSilence : Infinity;
+    await Promise.race([this.#probe, sleep(Math.min(limit, rest / 2), ended)]);
   }
 
   /** stopProbing lets the calls go on. */

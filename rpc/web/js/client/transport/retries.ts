@@ -9,7 +9,7 @@ import {
   unknownOutcome,
   type Failure,
 } from "../base/errors.ts";
-import { sleep } from "../base/sleep.ts";
+import { sleep, whileVisible } from "../base/sleep.ts";
 import type { Endpoint, EndpointList } from "./endpoints.ts";
 import { AttemptTokens } from "./renewal.ts";
 import { maxSilence, maxTimeout, minTimeout, slowResponse } from "./retrypolicy.ts";
@@ -140,16 +140,20 @@ export class Retries {
     for (;;) {
       // An attempt would need a new connection, and the subscription opens one anyway.
       // But a hidden page may be about to close.
-      const waitsForStream = !globalThis.document?.hidden;
-      if (waitsForStream && this.#endpoints.isProbing) {
+      if (this.#endpoints.isProbing && isVisible()) {
         if (isSignal) throw errDropped;
         this.#lastError ??= errSilent;
-        await this.#wait(this.#endpoints.waitForProbe(this.#limit));
+        await this.#wait(whileVisible(this.#endpoints.waitForProbe(this.#limit)));
       }
 
-      // An attempt of a change could only delay the election.
-      if (this.#isChange && (waitsForStream ? election.isPossible : election.isRunning)) {
-        this.#lastError = election.isRunning ? errElecting : errSilent;
+      // An attempt of a change could only delay the election. After a stream has
+      // broken, the next one tells whether there is any.
+      if (this.#isChange && election.isPossible && !election.isRunning && isVisible()) {
+        this.#lastError ??= errSilent;
+        await this.#wait(whileVisible(election.wait(this.#limit.ended)));
+      }
+      if (this.#isChange && election.isRunning) {
+        this.#lastError = errElecting;
         await this.#wait(election.wait(this.#limit.ended));
       }
 
@@ -339,5 +343,7 @@ export class Retries {
 
 /** addJitter keeps clients that were rejected together from returning together. */
 const addJitter = (delay: number) => delay * (1 + Math.random() / 2);
+
+const isVisible = () => !globalThis.document?.hidden;
 
 const startTimeLimit = ({ signal, timeoutMs }: Call) => new TimeLimit(timeoutMs || maxTimeout, signal);

@@ -6,6 +6,7 @@ import { ChatError, maxDeniedTime, retryable, Streak, toFailure } from "../base/
 import { AttemptTokens, type TokenSource } from "./renewal.ts";
 import { maxSilence, minTimeout } from "./retrypolicy.ts";
 import type { SignalRequest } from "../base/signals.ts";
+import { sleep } from "../base/sleep.ts";
 import { StreamSource } from "./streamsource.ts";
 import type { FailoverTransport } from "./transport.ts";
 import { Watchdog } from "./watchdog.ts";
@@ -82,6 +83,7 @@ async function* readStreams(
   // This is the node that has ended the last working stream with NO_LEADER,
   // until the client tries that node again.
   let leaderless: Endpoint | undefined;
+  let failures = 0; // since the last frame, without timeouts
   const limited = new Streak();
   const denied = new Streak();
   const tokens = typeof credentials === "string" ? undefined : new AttemptTokens(credentials);
@@ -172,7 +174,12 @@ async function* readStreams(
       if (electionStart !== undefined) t.session.election.record(false);
     }
 
-    const delayEnded = hasBroken ? anySignal(o.signal, t.session.election.suspect()) : o.signal;
+    // A load balancer may pick the dead node once more. After that, changes must
+    // not wait for the backoff of the subscription.
+    if (hasFrames) failures = 0;
+    else if (!watchdog.timedOut) failures++;
+    if (failures > 1) t.session.election.dismiss();
+    const spreadEnded = hasBroken ? anySignal(o.signal, t.session.election.suspect()) : o.signal;
 
     // A node without a leader still responds, so the subscription remains live
     // while it tries each other node once.
@@ -181,7 +188,8 @@ async function* readStreams(
     if (leaderless || hasFrames) t.endpoints.moveToBack(endpoint);
 
     const spread = globalThis.document?.hidden && fields.away ? hiddenReconnectSpread : reconnectSpread;
-    const delay = 20 + (hasFrames ? Math.random() * spread : 0);
-    await t.endpoints.waitForRetry(delayEnded, delay).catch(() => {}); // aborted
+    const hasWaited = t.endpoints.waitForRetry(o.signal, 20);
+    const hasSpread = hasFrames && sleep(20 + Math.random() * spread, spreadEnded);
+    await Promise.allSettled([hasWaited, hasSpread]); // both reject if their signal aborts
   }
 }
