@@ -663,18 +663,6 @@ test("a page tries a second socket if a load balancer has picked its dead node a
   assert.deepEqual(cluster.takeLoad(), { ...noLoad, sockets: 1, streams: 1, socketCalls: 1 });
 });
 
-test("in a long silence, a call makes its first attempt after half of its time", async (t) => {
-  const cluster = new Cluster(t, 1);
-  const { page, node } = await cluster.openLivePage();
-  node.pause(50_000);
-  await cluster.advance(25_000);
-  cluster.takeLoad();
-
-  const sent = send(page);
-  assert.equal(await cluster.until(() => cluster.load.httpCalls), 15_000);
-  await cluster.finish(sent);
-});
-
 test("changes leave a node that freezes during an election", async (t) => {
   const cluster = new Cluster(t, 3);
   const { page, node } = await beginElection(cluster);

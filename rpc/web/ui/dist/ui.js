@@ -14,5 +14,5 @@
   marked: MIT
   temml: MIT
 */
-import "./ui/chunk-Y5CQV3GO.js";
-export * from "./ui/index-ELIMC3HG.js";
+import "./ui/chunk-KQFXPSQW.js";
+export * from "./ui/index-QPOT2VIV.js";

@@ -51,7 +51,6 @@ export class EndpointList {
   /** Set from the timeout of a subscription until any attempt has another result. */
   #probe?: Promise<void>;
   #endProbe = () => {};
-  #probeStart = 0; // as in steadyNow
 
   constructor(baseUrls: string[]) {
     // A random order distributes the clients over the nodes, and the clients of
@@ -148,12 +147,9 @@ export class EndpointList {
   /**
    * waitForProbe waits for the result of that subscription. A proxy may have routed
    * it to the same frozen node, so the wait leaves the call time for a failover.
-   * After maxPatience, the whole cluster is rather frozen, and would only have to
-   * read the abandoned attempts when it continues. But perhaps only streams hang.
    */
   async waitForProbe({ rest, ended }: TimeLimit) {
-    const limit = steadyNow() - this.#probeStart < maxPatience ? maxSilence : Infinity;
-    await Promise.race([this.#probe, sleep(Math.min(limit, rest / 2), ended)]);
+    await Promise.race([this.#probe, sleep(Math.min(maxSilence, rest / 2), ended)]);
   }
 
   /** stopProbing lets the calls go on. */
@@ -179,9 +175,8 @@ export class EndpointList {
     e.isSilent = timedOut;
 
     if (!timedOut) this.stopProbing();
-    else if (isFrozen && e.lastHeard && e.watchdogs.has(watchdog) && !this.#probe) {
-      this.#probe = new Promise((resolve) => (this.#endProbe = resolve));
-      this.#probeStart = now;
+    else if (isFrozen && e.lastHeard && e.watchdogs.has(watchdog)) {
+      this.#probe ??= new Promise((resolve) => (this.#endProbe = resolve));
     }
 
     // The backoff of one node can end while a call waits for another node. So
