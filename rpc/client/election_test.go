@@ -176,7 +176,7 @@ func TestElection_SuspectedChangesWait(t *testing.T) {
 	}{
 		"frame": {
 			respond: func(s subscribeServer) error { return sendFrames(nil, messageFrame(1, 0))(0, nil, s) },
-			latest:  minResumeDelay + delay, // without the jitter
+			latest:  delay, // without the jitter
 		},
 		"error": {
 			respond: func(subscribeServer) error { return wireError(chaterr.ErrLimit) },
