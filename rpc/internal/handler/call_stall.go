@@ -59,7 +59,7 @@ func (s *Service) updateStall() {
 
 // announceLeader wakes the streams after an election, and their clients then send
 // the changes that have waited. An overloaded node would read all of these before
-// it finished the first. So the streams take turns in the queue, like the calls
+// it finished the first. So the streams wait in the overload queue, like the calls
 // that will follow. Their next frame, at the latest a heartbeat, has the news anyway.
 func (s *Service) announceLeader() {
 	ctx, cancel := context.WithTimeout(s.servingContext(context.Background()), heartbeatInterval)
