@@ -97,7 +97,8 @@ func parseArgs(args []string, helpOut io.Writer) (*comparison, error) {
 		return nil
 	})
 	set.Float64Var(&c.rate, "rate", 0,
-		"`messages` a second in crowd (default: 25) and in busy (default: 2/3 of the highest rate, or else 100)")
+		"`messages` a second in crowd (default: 25), in busy (default: 2/3 of the highest rate, or else 100),\n"+
+			"and in mix (default: 100), which then does not search for the highest rate")
 	set.IntVar(&c.minutes, "minutes", 30, "duration of the phase steady of the profile busy")
 	set.IntVar(&c.online, "online", 20_000, "connected `users` in the profile crowd")
 	set.StringVar(&c.cpuProfiles, "cpuprofile", "", "`directory` for the CPU profiles of all processes")

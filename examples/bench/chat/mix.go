@@ -74,7 +74,8 @@ func runMix(ctx context.Context, c *harness.Cluster) (err error) {
 		return err
 	}
 
-	timed, err := m.measure(ctx, mixRate)
+	c.BeginSection("steady")
+	timed, err := m.measure(ctx, cmp.Or(c.Rate, mixRate))
 	if err := cmp.Or(err, timed.Err); err != nil {
 		return err
 	}
@@ -86,9 +87,11 @@ func runMix(ctx context.Context, c *harness.Cluster) (err error) {
 	c.AddFigure("message, frames", float64(len(timed.Durations["frame"]))/sends)
 	c.AddCost("message", timed.Growth, int(sends))
 
-	if c.For < time.Second { // too few calls for a percentile
+	hasFewCalls := c.For < time.Second // too few for a percentile
+	if hasFewCalls || c.Rate > 0 {
 		return nil
 	}
+	c.BeginSection("rate")
 	measure := func(rate float64) (harness.Timed, error) { return m.measure(ctx, rate) }
 	_, err = measureHighestRate(ctx, c, mixRate, maxMixRate, measure)
 	return err
