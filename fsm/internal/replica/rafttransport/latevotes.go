@@ -28,9 +28,10 @@ const slowTimeouts = 6
 
 // lateVotes has the requests whose late responses count. The zero value has none.
 type lateVotes struct {
-	mu       sync.Mutex // guards the fields below
-	preVotes map[raft.ServerID]*preVoteCall
-	election electionCalls
+	mu          sync.Mutex // guards the fields below
+	preVotes    map[raft.ServerID]*preVoteCall
+	preVoteTerm uint64 // the highest one in preVotes
+	election    electionCalls
 }
 
 // preVoteCall is a request for a pre-vote.
@@ -99,7 +100,8 @@ func (v *lateVotes) joinPreVote(
 	}
 
 	call = &preVoteCall{question: question, done: make(chan struct{})}
-	if v.preVotes == nil {
+	if question.term > v.preVoteTerm || v.preVotes == nil { // also forgets removed voters
+		v.preVoteTerm = question.term
 		v.preVotes = map[raft.ServerID]*preVoteCall{}
 	}
 	v.preVotes[id] = call

@@ -17,7 +17,7 @@ import (
 )
 
 // Overloaded voters need one election of two round trips, although each of these
-// outlasts raft's timer. Afterwards, the timer is as before.
+// outlasts raft's timer, and their requests cross. Afterwards, the timer is as before.
 func TestLateVotes_Random(t *testing.T) {
 	randomized.Run(t, randomized.Seeds{Count: 20}, func(t *testing.T, seed uint64) {
 		synctest.Test(t, func(t *testing.T) {

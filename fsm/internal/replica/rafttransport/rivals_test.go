@@ -1,7 +1,6 @@
 package rafttransport
 
 import (
-	"math/rand/v2"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -12,7 +11,6 @@ import (
 	"github.com/hashicorp/raft"
 
 	"example.com/chat/internal/dev/must"
-	"example.com/chat/internal/dev/randomized"
 )
 
 // slowVotes is the network of an overloaded node. It delays each request for a
@@ -91,34 +89,6 @@ func startRivals(t *testing.T, delay time.Duration) (rivals []*member, votes *ca
 
 func (m *member) reach(other *member) {
 	m.trans.Connect(other.trans.LocalAddr(), other.trans.InmemTransport)
-}
-
-// Overloaded voters do not split the vote, although a round trip outlasts their
-// campaigns, and the requests of raft itself cross.
-func TestRivals_Random(t *testing.T) {
-	randomized.Run(t, randomized.Seeds{Count: 20}, func(t *testing.T, seed uint64) {
-		synctest.Test(t, func(t *testing.T) {
-			random := rand.New(rand.NewPCG(seed, 0))
-			delay := testHeartbeatTimeout/2 + time.Duration(random.Int64N(int64(testHeartbeatTimeout/10)))
-			rivals, votes := startRivals(t, delay)
-			rivals[0].reach(rivals[1])
-			rivals[1].reach(rivals[0])
-
-			time.Sleep(4 * testHeartbeatTimeout) // raft asks after one timeout at the earliest
-			votes.mu.Lock()
-			for term, candidates := range votes.byTerm {
-				if len(candidates) > 1 {
-					t.Errorf("both nodes ask for votes in term %d", term)
-				}
-			}
-			votes.mu.Unlock()
-
-			// Raft's random timers may expire any number of times.
-			for rivals[0].raft.State() != raft.Leader && rivals[1].raft.State() != raft.Leader {
-				time.Sleep(testHeartbeatTimeout)
-			}
-		})
-	})
 }
 
 // A node that outranks its rival, but cannot send, only delays the election.
