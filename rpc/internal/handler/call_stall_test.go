@@ -12,6 +12,7 @@ import (
 	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/internal/base/overload"
 	"example.com/chat/internal/dev/must"
+	"example.com/chat/internal/state"
 )
 
 // leaderlessReplica learns nothing from a leader. If it knows one, its disk hangs.
@@ -129,4 +130,27 @@ func TestSubscribe_LeaderInTurns(t *testing.T) {
 			time.Sleep(turn)
 		}
 	})
+}
+
+// Many streams share their turns, and none waits for longer than a heartbeat.
+func TestAnnounceLeader_Limits(t *testing.T) {
+	for _, turn := range []time.Duration{time.Millisecond, time.Second} {
+		synctest.Test(t, func(t *testing.T) {
+			h := newTestHost(t, zap.NewNop())
+			h.options.Queue = overload.NewTestQueue(func() { time.Sleep(turn) })
+			var woken atomic.Int64
+			const streams = 4 * maxAnnouncementTurns
+			for account := range uint64(streams) {
+				sub := h.options.Hub.Subscribe(state.Actor{Account: account + 1, Session: 1})
+				defer sub.Close()
+				sub.Park(func() { woken.Add(1) })
+			}
+
+			start := time.Now()
+			h.announceLeader()
+			synctest.Wait()
+			assert.Equal(t, streams, woken.Load())
+			assert.True(t, time.Since(start) <= min(maxAnnouncementTurns*turn, heartbeatInterval))
+		})
+	}
 }
