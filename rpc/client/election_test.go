@@ -143,20 +143,33 @@ func TestElection_IdleAfterwards(t *testing.T) {
 	})
 }
 
+// loseNode returns a client whose subscription has just lost its node, and the
+// node at which it continues. That node responds with respond.
+func loseNode(t *testing.T, o SubscribeOptions, respond func(subscribeServer) error) (*Client, *Subscription, *fakeNode) {
+	t.Helper()
+	c := newFakeCluster(t)
+	a := c.startNode("a:1")
+	b := c.startNode("b:1")
+	a.subscribe = sendFrames(nil, messageFrame(1, 0))
+	b.subscribe = func(_ int, _ *chatpb.SubscribeRequest, s subscribeServer) error { return respond(s) }
+	cl := c.newClient(a, b)
+	events := must.Get(cl.Subscribe(t.Context(), o))
+	synctest.Wait()
+
+	a.kill()
+	synctest.Wait()
+	return cl, events, b
+}
+
+func sendOneFrame(s subscribeServer) error { return sendFrames(nil, messageFrame(1, 0))(0, nil, s) }
+
+func sendNoFrame(s subscribeServer) error { return waitDone(s.Context()) }
+
 // A client that has lost its node drops signals until another node has told it
 // whether the cluster elects.
 func TestElection_Suspected(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newFakeCluster(t)
-		a := c.startNode("a:1")
-		b := c.startNode("b:1")
-		a.subscribe = sendFrames(nil, messageFrame(1, 0))
-		b.subscribe = sendFrames(nil, messageFrame(1, 0))
-		cl := c.newClient(a, b)
-		must.Get(cl.Subscribe(t.Context(), SubscribeOptions{}))
-
-		a.kill()
-		synctest.Wait()
+		cl, _, b := loseNode(t, SubscribeOptions{}, sendOneFrame)
 		assert.NoError(t, cl.SendSignal(t.Context(), ToRoom("r1"), "typing", nil))
 		assert.Equal(t, 0, countCalls(b))
 
@@ -174,36 +187,21 @@ func TestElection_SuspectedChangesWait(t *testing.T) {
 		respond func(subscribeServer) error
 		latest  time.Duration
 	}{
-		"frame": {
-			respond: func(s subscribeServer) error { return sendFrames(nil, messageFrame(1, 0))(0, nil, s) },
-			latest:  delay, // without the jitter
-		},
-		"error": {
-			respond: func(subscribeServer) error { return wireError(chaterr.ErrLimit) },
-			latest:  2 * delay, // with the backoff
-		},
+		"frame": {sendOneFrame, delay},                                                           // without the jitter
+		"error": {func(subscribeServer) error { return wireError(chaterr.ErrLimit) }, 2 * delay}, // with the backoff
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				c := newFakeCluster(t)
-				a := c.startNode("a:1")
-				b := c.startNode("b:1")
-				a.subscribe = sendFrames(nil, messageFrame(1, 0))
-				b.subscribe = func(_ int, _ *chatpb.SubscribeRequest, s subscribeServer) error {
+				cl, _, b := loseNode(t, SubscribeOptions{}, func(s subscribeServer) error {
 					sleepContext(s.Context(), delay)
 					return tt.respond(s)
-				}
-				cl := c.newClient(a, b)
-				must.Get(cl.Subscribe(t.Context(), SubscribeOptions{}))
-				synctest.Wait()
-
+				})
 				start := time.Now()
 				b.getStatus = func(context.Context) (*chatpb.GetStatusResponse, error) {
 					assert.True(t, time.Since(start) >= delay, "the discovery has not waited")
 					return newStatus(true), nil
 				}
-				a.kill()
-				synctest.Wait()
+
 				assert.NoError(t, trySend(t.Context(), cl))
 				took := time.Since(start)
 				assert.True(t, delay <= took && took <= tt.latest, "the send took %v", took)
@@ -212,39 +210,44 @@ func TestElection_SuspectedChangesWait(t *testing.T) {
 	}
 }
 
+// The error of a change names the wait only if its time has ended there.
+func TestElection_SuspectedError(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cl, _, b := loseNode(t, SubscribeOptions{}, func(s subscribeServer) error {
+			sleepContext(s.Context(), time.Second)
+			return sendOneFrame(s)
+		})
+		b.send = func(ctx context.Context, _ *chatpb.SendRequest) (*chatpb.SendResponse, error) {
+			return nil, waitDone(ctx)
+		}
+		send := func() string {
+			ctx, cancel := context.WithTimeout(t.Context(), 700*time.Millisecond)
+			defer cancel()
+			return trySend(ctx, cl).Error()
+		}
+
+		assert.Contains(t, send(), errReconnecting.Error())
+		assert.NotContains(t, send(), errReconnecting.Error())
+	})
+}
+
 // A change in OnError does not wait for the subscription that has called it.
 func TestElection_ChangeInOnError(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newFakeCluster(t)
-		a := c.startNode("a:1")
-		b := c.startNode("b:1")
-		a.subscribe = sendFrames(nil, messageFrame(1, 0))
-		b.subscribe = func(_ int, _ *chatpb.SubscribeRequest, s subscribeServer) error { return waitDone(s.Context()) }
-		cl := c.newClient(a, b)
+		failed := make(chan struct{}, 10)
+		cl, _, _ := loseNode(t, SubscribeOptions{OnError: func(error) { failed <- struct{}{} }}, sendNoFrame)
+		<-failed // the break
+		assert.True(t, cl.endpoints.election.IsPossible())
 
-		isHeld := make(chan bool, 10)
-		events := must.Get(cl.Subscribe(t.Context(), SubscribeOptions{
-			OnError: func(error) { isHeld <- cl.endpoints.election.IsPossible() },
-		}))
-		a.kill()
-		assert.False(t, <-isHeld) // the break
-		assert.False(t, <-isHeld) // the timeout at b
-		must.Do(events.Close())
+		<-failed // the timeout
+		assert.False(t, cl.endpoints.election.IsPossible())
 	})
 }
 
 // A closed subscription brings no frame, so the changes go on.
 func TestElection_SuspectedAndClosed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newFakeCluster(t)
-		a := c.startNode("a:1")
-		b := c.startNode("b:1")
-		a.subscribe = sendFrames(nil, messageFrame(1, 0))
-		cl := c.newClient(a, b)
-		events := must.Get(cl.Subscribe(t.Context(), SubscribeOptions{}))
-
-		a.kill()
-		synctest.Wait()
+		cl, events, _ := loseNode(t, SubscribeOptions{}, sendNoFrame)
 		must.Do(events.Close())
 		assert.False(t, cl.endpoints.election.IsPossible())
 	})

@@ -133,7 +133,8 @@ func (r *retries) beginAttempt(size int) (attempt, error) {
 
 var (
 	errElecting     = fmt.Errorf("%w: the cluster is electing a leader", chaterr.ErrNoLeader)
-	errReconnecting = fmt.Errorf("%w: the connection has broken, and no node has responded since", chaterr.ErrNoLeader)
+	errReconnecting = fmt.Errorf("%w: the connection has broken, and no node has responded since; retry later",
+		chaterr.ErrNoLeader)
 )
 
 // awaitElection holds a change back while the cluster may be electing, because an
@@ -147,14 +148,15 @@ func (r *retries) awaitElection() error {
 		return err
 	}
 
-	r.lastErr = errReconnecting
-	if election.IsRunning() {
-		r.lastErr = errElecting
+	switch {
+	case election.Wait(r.ctx):
+		r.token = r.client.newestToken(r.token.login)
+		return nil
+	case election.IsRunning():
+		return r.giveUpError(errElecting)
+	default:
+		return r.giveUpError(errReconnecting)
 	}
-	if !election.Wait(r.ctx) {
-		return r.giveUpError(r.lastErr)
-	}
-	return nil
 }
 
 func (r *retries) recordSuccess(a attempt) {

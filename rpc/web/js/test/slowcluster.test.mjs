@@ -638,6 +638,19 @@ test("they go on if that socket never opens, and at once if the page is hidden",
   assert.ok((await cluster.finish(send(page))) <= 8_000 + costs.httpCalls);
 });
 
+test("nor do they wait in an app that moves to the background", async (t) => {
+  const cluster = new Cluster(t, 3);
+  const { page, node } = await cluster.openLivePage();
+  cluster.faults.handshake = never;
+  for (const socket of node.openSockets) socket.onerror();
+  await cluster.until(() => !page.isLive);
+
+  const waiting = send(page);
+  await cluster.advance(100);
+  page.background = true;
+  assert.equal(await cluster.finish(waiting), costs.httpCalls);
+});
+
 test("they do not wait for the backoff of a subscription that keeps failing", async (t) => {
   const cluster = new Cluster(t, 1);
   const { page, node } = await cluster.openLivePage();

@@ -14,5 +14,5 @@
   marked: MIT
   temml: MIT
 */
-import "./ui/chunk-KQFXPSQW.js";
-export * from "./ui/index-QPOT2VIV.js";
+import "./ui/chunk-S7C26QFW.js";
+export * from "./ui/index-OAB5X5IP.js";

@@ -36,12 +36,3 @@ export function onReturn(f: () => void, signal: AbortSignal) {
   globalThis.document?.addEventListener?.("resume", f, { signal });
   globalThis.document?.addEventListener?.("visibilitychange", callIfVisible, { signal });
 }
-
-/** whileVisible waits for a promise, but only until the visible page is hidden. */
-export async function whileVisible(promise: Promise<unknown>) {
-  const listeners = new AbortController();
-  const hidden = new Promise((resolve) => {
-    globalThis.document?.addEventListener?.("visibilitychange", resolve, { signal: listeners.signal });
-  });
-  await Promise.race([promise, hidden]).finally(() => listeners.abort());
-}

@@ -19,6 +19,15 @@ export class Visibility {
     for (const listener of this.#listeners) listener();
   }
 
+  /** whileVisible waits for a promise, but only until the program is hidden. */
+  async whileVisible(promise: Promise<unknown>) {
+    let unsubscribe = () => {};
+    const hidden = new Promise<void>((resolve) => {
+      unsubscribe = this.subscribe(() => this.isHidden && resolve());
+    });
+    await Promise.race([promise, hidden]).finally(unsubscribe);
+  }
+
   /**
    * subscribe calls the listener whenever isHidden may have changed. Its result
    * is a function that removes the listener.

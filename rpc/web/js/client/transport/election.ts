@@ -52,13 +52,18 @@ export class Election {
     clearTimeout(this.#timer);
     this.#ended = undefined;
     this.#end();
+    this.#want(); // frees the listeners of that signal
   }
 
   /** wait returns when no election is possible, and throws if signal aborts first. */
   async wait(signal?: AbortSignal) {
+    this.#want();
+    if (this.#ended) await untilAborted(this.#ended, signal);
+  }
+
+  #want() {
     this.#wanted?.abort();
     this.#wanted = undefined;
-    if (this.#ended) await untilAborted(this.#ended, signal);
   }
 
   #hold() {

@@ -9,7 +9,8 @@ import {
   unknownOutcome,
   type Failure,
 } from "../base/errors.ts";
-import { sleep, whileVisible } from "../base/sleep.ts";
+import { sleep } from "../base/sleep.ts";
+import type { Visibility } from "../base/visibility.ts";
 import type { Endpoint, EndpointList } from "./endpoints.ts";
 import { AttemptTokens } from "./renewal.ts";
 import { maxSilence, maxTimeout, minTimeout, slowResponse } from "./retrypolicy.ts";
@@ -87,6 +88,7 @@ export class Retries {
   #call: Call;
   #endpoints: EndpointList;
   #session: Session;
+  #visibility: Visibility;
   #fetch?: typeof fetch;
 
   /**
@@ -110,10 +112,14 @@ export class Retries {
   #furthest = 0; // position in the transfer or in the response
   #denied = new Streak();
 
-  constructor(call: Call, t: { endpoints: EndpointList; session: Session; fetch?: typeof fetch }) {
+  constructor(
+    call: Call,
+    t: { endpoints: EndpointList; session: Session; visibility: Visibility; fetch?: typeof fetch },
+  ) {
     this.#call = call;
     this.#endpoints = t.endpoints;
     this.#session = t.session;
+    this.#visibility = t.visibility;
     this.#fetch = t.fetch;
     this.#token = call.token ?? t.session.token;
     this.#tokens = t.session.source && new AttemptTokens(t.session.source);
@@ -137,20 +143,19 @@ export class Retries {
   async #makeAttempts<T>(run: Run<T>): Promise<T> {
     const { signal, transfer, header, isSignal } = this.#call;
     const { election } = this.#session;
+    const visibility = this.#visibility;
     for (;;) {
       // An attempt would need a new connection, and the subscription opens one anyway.
-      // But a hidden page may be about to close.
-      if (this.#endpoints.isProbing && isVisible()) {
+      // But a hidden program may be about to close.
+      if (this.#endpoints.isProbing && !visibility.isHidden) {
         if (isSignal) throw errDropped;
-        this.#lastError ??= errSilent;
-        await this.#wait(whileVisible(this.#endpoints.waitForProbe(this.#limit)));
+        await this.#wait(visibility.whileVisible(this.#endpoints.waitForProbe(this.#limit)));
       }
 
       // An attempt of a change could only delay the election. After a stream has
       // broken, the next one tells whether there is any.
-      if (this.#isChange && election.isPossible && !election.isRunning && isVisible()) {
-        this.#lastError ??= errSilent;
-        await this.#wait(whileVisible(election.wait(this.#limit.ended)));
+      if (this.#isChange && election.isPossible && !election.isRunning && !visibility.isHidden) {
+        await this.#wait(visibility.whileVisible(election.wait(this.#limit.ended)));
       }
       if (this.#isChange && election.isRunning) {
         this.#lastError = errElecting;
@@ -319,7 +324,7 @@ export class Retries {
       await backoff;
     } catch {
       throwIfAborted(this.#call.signal);
-      const err = this.#lastError!;
+      const err = this.#lastError ?? errSilent;
       if (this.#maybeDone) throw unknownOutcome(err);
       throw retryable(err) ? err : new ChatError("NO_LEADER", `no node responds: ${err.message}`, err);
     }
@@ -343,7 +348,5 @@ export class Retries {
 
 /** addJitter keeps clients that were rejected together from returning together. */
 const addJitter = (delay: number) => delay * (1 + Math.random() / 2);
-
-const isVisible = () => !globalThis.document?.hidden;
 
 const startTimeLimit = ({ signal, timeoutMs }: Call) => new TimeLimit(timeoutMs || maxTimeout, signal);

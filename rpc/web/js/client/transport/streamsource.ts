@@ -1,5 +1,4 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
-import { Code, ConnectError } from "@connectrpc/connect";
 import type { Endpoint } from "./endpoints.ts";
 import { steadyNow } from "../base/clock.ts";
 import { Streak, toFailure } from "../base/errors.ts";
@@ -50,7 +49,7 @@ type Request = MessageInitShape<typeof SubscribeRequestSchema>;
  * A browser does not tell why a handshake has failed. So the same attempt
  * continues over HTTP. If that fails too, the node is down. If it works,
  * something blocks sockets, and the source tries them again after a backoff. But
- * the first refusal after a working socket ends the attempt, because a load
+ * after a working socket, the first refusal leads to another socket, because a load
  * balancer has probably picked the node that has just died.
  */
 export class StreamSource {
@@ -88,9 +87,7 @@ export class StreamSource {
       attempt.watchdog.resume();
       needsHttp = yield* this.#readSocket(socket!, endpoint, request, attempt);
       if (!needsHttp) return;
-    } else if (hadWorked && socket?.state === "ended" && steadyNow() - socket.startTime < minTimeout) {
-      throw new ConnectError("the connection was refused", Code.Unavailable);
-    }
+    } else if (hadWorked && socket?.state === "ended" && steadyNow() - socket.startTime < minTimeout) return;
 
     for await (const frame of this.#readHttp(endpoint, request, attempt)) {
       this.#rejected.update(false);

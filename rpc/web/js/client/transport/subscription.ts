@@ -83,7 +83,6 @@ async function* readStreams(
   // This is the node that has ended the last working stream with NO_LEADER,
   // until the client tries that node again.
   let leaderless: Endpoint | undefined;
-  let failures = 0; // since the last frame, without timeouts
   const limited = new Streak();
   const denied = new Streak();
   const tokens = typeof credentials === "string" ? undefined : new AttemptTokens(credentials);
@@ -146,7 +145,8 @@ async function* readStreams(
       const failure = toFailure(err);
       const { error, errorClass } = failure;
       cause = watchdog.timedOut ? new ChatError("NO_LEADER", `${endpoint.baseUrl} has not responded`) : error;
-      if (failure.byChat || failure.denied) t.session.election.dismiss();
+      // Changes wait only for a slow node, and not for the backoff below.
+      if (!watchdog.timedOut) t.session.election.dismiss();
       if (tokens?.markFailed(failure)) continue;
       if (hasFrames && error.reason === "STREAM_EXPIRED") continue;
 
@@ -174,11 +174,6 @@ async function* readStreams(
       if (electionStart !== undefined) t.session.election.record(false);
     }
 
-    // A load balancer may pick the dead node once more. After that, changes must
-    // not wait for the backoff of the subscription.
-    if (hasFrames) failures = 0;
-    else if (!watchdog.timedOut) failures++;
-    if (failures > 1) t.session.election.dismiss();
     const spreadEnded = hasBroken ? anySignal(o.signal, t.session.election.suspect()) : o.signal;
 
     // A node without a leader still responds, so the subscription remains live
