@@ -12,6 +12,7 @@ import (
 
 	"example.com/chat/internal/base/grpccodec"
 	"example.com/chat/internal/base/grpcerr"
+	"example.com/chat/internal/base/stack"
 	"example.com/chat/internal/base/tracing"
 	"example.com/chat/rpc/adminpb"
 	"example.com/chat/rpc/internal/guard"
@@ -159,6 +160,7 @@ func (s *Service) runUnary(ctx context.Context, method string, req any, handle g
 // panic becomes an error too, because the process belongs to the application
 // and must not crash.
 func (s *Service) handleCall(ctx context.Context, method string, handle func() error) (err error) {
+	stack.Grow()
 	s.closeConnIfStalled(ctx)
 	if accessOf(method) != accessStatus {
 		gate := s.gateOf(ctx)
