@@ -277,6 +277,13 @@ func (c *connection) recordMessage(now time.Time) {
 // silence returns the time since the last message of any call or stream.
 func (c *connection) silence() time.Duration { return time.Since(time.Unix(0, c.lastMessage.Load())) }
 
+// hearsAnyNode reports whether a message has arrived within retry.MaxSilence.
+func (l *endpointList) hearsAnyNode() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return slices.ContainsFunc(l.conns, func(c *connection) bool { return c.silence() < retry.MaxSilence })
+}
+
 // observeReads returns a dial function whose connections report to isReceiving.
 func (c *connection) observeReads(
 	dial func(context.Context, string) (net.Conn, error),

@@ -24,6 +24,9 @@ const (
 	// maxDiscoveryBackoff.
 	minDiscoveryBackoff = time.Second
 	maxDiscoveryBackoff = discoveryInterval
+
+	// maxDiscoveryDelay is the longest time for which a slow cluster gets no request.
+	maxDiscoveryDelay = time.Minute
 )
 
 // discoverNodes keeps the endpoints up to date until the client is closed, so
@@ -52,11 +55,11 @@ func (c *Client) discoverNodes() {
 				c.endpoints.election.Wait(c.ctx) // until then, no node is ready
 			}
 
-			// A slow cluster gets only the requests of an idle client. After an
-			// election, it first needs its time for the changes that have waited.
+			// After an election, the cluster first needs its time for the changes
+			// that have waited.
 			isSlow := wasElecting || c.endpoints.policy.IsSlow()
 			if isSlow {
-				sleepContext(c.ctx, discoveryInterval/2)
+				c.awaitFastCluster()
 			}
 
 			mayConnect := retries > 0 && !isSlow
@@ -68,6 +71,20 @@ func (c *Client) discoverNodes() {
 			}
 		}
 		sleepContext(c.ctx, minDiscoveryBackoff)
+	}
+}
+
+// awaitFastCluster postpones a request while the cluster is slow, because it costs
+// a node as much as a send. But a client that hears from no node, or whose node
+// leaves, may need the list to go on.
+func (c *Client) awaitFastCluster() {
+	l := &c.endpoints
+	end := time.Now().Add(maxDiscoveryDelay)
+	for sleepContext(c.ctx, discoveryInterval/2) && time.Now().Before(end) {
+		isBusy := l.policy.IsSlow() || l.election.IsRunning()
+		if !isBusy || !l.hearsAnyNode() || l.isNodeLeaving.Load() {
+			return
+		}
 	}
 }
 

@@ -16,6 +16,7 @@ import (
 	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/internal/dev/must"
 	"example.com/chat/rpc/chatpb"
+	"example.com/chat/rpc/internal/retry"
 )
 
 // The time that a slowNode needs for each kind of work.
@@ -262,6 +263,54 @@ func TestSlowCluster_DropsSignals(t *testing.T) {
 		time.Sleep(time.Second)
 		assert.True(t, n.signalArrives(cl), "after ten seconds")
 	})
+}
+
+// A slow cluster gets a request for the nodes only once a minute, unless the client
+// may need another node.
+func TestSlowCluster_Discovery(t *testing.T) {
+	for name, endDelay := range map[string]func(*slowNode, *Client){
+		"the overload lasts":  nil,
+		"the overload ends":   func(n *slowNode, cl *Client) { n.sendSlowly(cl, 0) },
+		"the node is leaving": func(_ *slowNode, cl *Client) { cl.endpoints.isNodeLeaving.Store(true) },
+		"the node is silent": func(n *slowNode, cl *Client) {
+			n.pause(time.Hour)
+			for range 2 {
+				time.Sleep(retry.MaxSilence / 2)
+				cl.endpoints.policy.RecordTimeout(retry.MinTimeout)
+			}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				nodes := startSlowNodes(t, 1)
+				n := nodes[0]
+				var requests atomic.Int64
+				n.getStatus = func(context.Context) (*chatpb.GetStatusResponse, error) {
+					requests.Add(1)
+					return newStatus(true, n.addr), nil
+				}
+				cl := nodes.subscribeClient(0)
+				overload := func(d time.Duration) {
+					for end := time.Now().Add(d); time.Now().Before(end); {
+						n.sendSlowly(cl, 1500*time.Millisecond)
+					}
+				}
+
+				overload(time.Second)
+				requests.Store(0)
+				overload(maxDiscoveryDelay / 2)
+				assert.Equal(t, 0, requests.Load())
+
+				if endDelay == nil {
+					overload(maxDiscoveryDelay)
+				} else {
+					endDelay(n, cl)
+					time.Sleep(discoveryInterval/2 + time.Millisecond)
+				}
+				assert.NotZero(t, requests.Load())
+			})
+		})
+	}
 }
 
 // An overload makes the client patient, but not with a node that is silent.
