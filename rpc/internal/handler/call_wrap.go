@@ -60,6 +60,7 @@ func (s *Service) wrapUnary(service string, desc grpc.MethodDesc, w wrappingRegi
 			s.options.ObserveRequest(info.FullMethod, time.Since(start))
 		}()
 
+		stack.Grow()
 		err = s.handleCall(ctx, info.FullMethod, func() error {
 			ctx, err := w.authorize(ctx, info.FullMethod, req)
 			if err != nil {
@@ -160,7 +161,6 @@ func (s *Service) runUnary(ctx context.Context, method string, req any, handle g
 // panic becomes an error too, because the process belongs to the application
 // and must not crash.
 func (s *Service) handleCall(ctx context.Context, method string, handle func() error) (err error) {
-	stack.Grow()
 	s.closeConnIfStalled(ctx)
 	if accessOf(method) != accessStatus {
 		gate := s.gateOf(ctx)

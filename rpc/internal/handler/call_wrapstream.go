@@ -8,6 +8,7 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/base/stack"
 	"example.com/chat/internal/peer/nodeinfo"
 	"example.com/chat/rpc/internal/guard"
 )
@@ -20,6 +21,9 @@ func (s *Service) wrapStream(service string, desc grpc.StreamDesc, authorize aut
 	method := fmt.Sprintf("/%s/%s", service, desc.StreamName)
 	handle := desc.Handler
 	desc.Handler = func(srv any, stream grpc.ServerStream) error {
+		if !desc.ClientStreams { // an idle Connect stream would keep the large stack
+			stack.Grow()
+		}
 		return s.handleCall(stream.Context(), method, func() error {
 			authorizeStream := func(req any) (grpc.ServerStream, error) {
 				ctx, err := authorize(stream.Context(), method, req)
