@@ -676,6 +676,32 @@ test("a page tries a second socket if a load balancer has picked its dead node a
   assert.deepEqual(cluster.takeLoad(), { ...noLoad, sockets: 1, streams: 1, socketCalls: 1 });
 });
 
+test("sockets that a node closes during their handshake lead to HTTP", async (t) => {
+  const cluster = new Cluster(t, 3);
+  const { page, node } = await cluster.openLivePage();
+  let sockets = 0;
+  globalThis.WebSocket = class {
+    constructor() {
+      sockets++;
+      setTimeout(() => this.onclose({ code: 1001 }), 50);
+    }
+    close() {}
+  };
+  for (const socket of node.openSockets) socket.onerror();
+  await cluster.until(() => !page.isLive);
+  await cluster.until(() => page.isLive);
+  assert.equal(sockets, 1);
+});
+
+test("a change that waits from a broken stream into an election names the election", async (t) => {
+  const cluster = new Cluster(t, 3);
+  const { page, node } = await cluster.openLivePage();
+  for (const n of cluster.nodes) n.frame = { ...heartbeat, electing: true };
+  for (const socket of node.openSockets) socket.onerror();
+  await cluster.until(() => !page.isLive);
+  await assert.rejects(cluster.finish(send(page)), /electing/);
+});
+
 test("changes leave a node that freezes during an election", async (t) => {
   const cluster = new Cluster(t, 3);
   const { page, node } = await beginElection(cluster);

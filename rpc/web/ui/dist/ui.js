@@ -14,5 +14,5 @@
   marked: MIT
   temml: MIT
 */
-import "./ui/chunk-S7C26QFW.js";
-export * from "./ui/index-OAB5X5IP.js";
+import "./ui/chunk-54YE3KK7.js";
+export * from "./ui/index-FGNHVSAX.js";

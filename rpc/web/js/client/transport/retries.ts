@@ -324,7 +324,7 @@ export class Retries {
       await backoff;
     } catch {
       throwIfAborted(this.#call.signal);
-      const err = this.#lastError ?? errSilent;
+      const err = this.#lastError ?? (this.#session.election.isRunning ? errElecting : errSilent);
       if (this.#maybeDone) throw unknownOutcome(err);
       throw retryable(err) ? err : new ChatError("NO_LEADER", `no node responds: ${err.message}`, err);
     }

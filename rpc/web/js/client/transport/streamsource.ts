@@ -87,7 +87,7 @@ export class StreamSource {
       attempt.watchdog.resume();
       needsHttp = yield* this.#readSocket(socket!, endpoint, request, attempt);
       if (!needsHttp) return;
-    } else if (hadWorked && socket?.state === "ended" && steadyNow() - socket.startTime < minTimeout) return;
+    } else if (hadWorked && !this.#hasWorked && socket && steadyNow() - socket.startTime < minTimeout) return;
 
     for await (const frame of this.#readHttp(endpoint, request, attempt)) {
       this.#rejected.update(false);

@@ -1,4 +1,4 @@
-import{c as e,d as u,f as o,g as a,h as t,k as s,l as r,n as i,o as p,q as m,s as d}from"./chunk-S7C26QFW.js";var b=e(btoa(`
+import{c as e,d as u,f as o,g as a,h as t,k as s,l as r,n as i,o as p,q as m,s as d}from"./chunk-54YE3KK7.js";var b=e(btoa(`
 raftchat/admin/v1/admin.protoraftchat.admin.v1"\xD1
 ManagedAccount%
 \x07account (\v2.raftchat.v1.Account

@@ -1,4 +1,4 @@
-import{A as c,B as s,D as v,M as d,T as r,_ as x,da as j,ea as h,kb as z,z as k}from"./chunk-S7C26QFW.js";var q=[`\u{1F600}||grinning|face cheerful cheery grin happy laugh nice smile smiling teeth
+import{A as c,B as s,D as v,M as d,T as r,_ as x,da as j,ea as h,kb as z,z as k}from"./chunk-54YE3KK7.js";var q=[`\u{1F600}||grinning|face cheerful cheery grin happy laugh nice smile smiling teeth
 \u{1F603}||smiley|grinning face with big eyes awesome grin happy mouth open smile smiling teeth yay
 \u{1F604}||smile|grinning face with smiling eyes eye grin happy laugh lol mouth open
 \u{1F601}||grin|beaming face with smiling eyes eye grinning happy nice smile teeth
