@@ -190,7 +190,9 @@ func (l *endpointList) leaveIfUselessLocked(ep *endpoint) {
 // connection. It must precede markFailed.
 func (l *endpointList) noteError(conn *connection, err error) {
 	lacksLeader := errors.Is(err, chaterr.ErrNoLeader) || errors.Is(err, chaterr.ErrUnknownOutcome)
-	l.isNodeLeaving.Store(isFromNode(err) && !lacksLeader)
+	if isFromNode(err) && !lacksLeader {
+		l.isNodeLeaving.Store(true)
+	}
 	if !errors.Is(err, chaterr.ErrDraining) {
 		return
 	}

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"context"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -25,8 +26,10 @@ const (
 	minDiscoveryBackoff = time.Second
 	maxDiscoveryBackoff = discoveryInterval
 
-	// maxDiscoveryDelay is the longest time for which a slow cluster gets no request.
-	maxDiscoveryDelay = time.Minute
+	// maxDiscoveryDelay is the longest time by which slow responses postpone a
+	// request. The client must still ask within the 40 seconds in which a deployment
+	// replaces three nodes.
+	maxDiscoveryDelay = 20 * time.Second
 )
 
 // discoverNodes keeps the endpoints up to date until the client is closed, so
@@ -62,6 +65,7 @@ func (c *Client) discoverNodes() {
 				c.awaitFastCluster()
 			}
 
+			c.endpoints.isNodeLeaving.Store(false)
 			mayConnect := retries > 0 && !isSlow
 			if c.requestNodes(mayConnect) {
 				break
@@ -79,10 +83,20 @@ func (c *Client) discoverNodes() {
 // leaves, may need the list to go on.
 func (c *Client) awaitFastCluster() {
 	l := &c.endpoints
-	end := time.Now().Add(maxDiscoveryDelay)
-	for sleepContext(c.ctx, discoveryInterval/2) && time.Now().Before(end) {
-		isBusy := l.policy.IsSlow() || l.election.IsRunning()
-		if !isBusy || !l.hearsAnyNode() || l.isNodeLeaving.Load() {
+	ctx, cancel := context.WithTimeout(c.ctx, maxDiscoveryDelay)
+	defer cancel()
+	ticker := time.NewTicker(discoveryInterval / 2)
+	defer ticker.Stop()
+
+	for !l.isNodeLeaving.Load() {
+		select {
+		case <-ticker.C:
+			isBusy := l.policy.IsSlow() || l.election.IsRunning()
+			if !isBusy || !l.hearsAnyNode() {
+				return
+			}
+		case <-l.failed:
+		case <-ctx.Done():
 			return
 		}
 	}

@@ -265,13 +265,12 @@ func TestSlowCluster_DropsSignals(t *testing.T) {
 	})
 }
 
-// A slow cluster gets a request for the nodes only once a minute, unless the client
+// A slow cluster gets a request for the nodes less often, unless the client
 // may need another node.
 func TestSlowCluster_Discovery(t *testing.T) {
 	for name, endDelay := range map[string]func(*slowNode, *Client){
-		"the overload lasts":  nil,
-		"the overload ends":   func(n *slowNode, cl *Client) { n.sendSlowly(cl, 0) },
-		"the node is leaving": func(_ *slowNode, cl *Client) { cl.endpoints.isNodeLeaving.Store(true) },
+		"the overload lasts": nil,
+		"the overload ends":  func(n *slowNode, cl *Client) { n.sendSlowly(cl, 0) },
 		"the node is silent": func(n *slowNode, cl *Client) {
 			n.pause(time.Hour)
 			for range 2 {
@@ -298,17 +297,62 @@ func TestSlowCluster_Discovery(t *testing.T) {
 
 				overload(time.Second)
 				requests.Store(0)
-				overload(maxDiscoveryDelay / 2)
+				signal(cl.endpoints.failed)
+				overload(discoveryInterval / 2)
 				assert.Equal(t, 0, requests.Load())
 
 				if endDelay == nil {
-					overload(maxDiscoveryDelay)
+					overload(maxDiscoveryDelay - 2*discoveryInterval)
+					assert.Equal(t, 0, requests.Load())
+					overload(2 * discoveryInterval)
 				} else {
 					endDelay(n, cl)
 					time.Sleep(discoveryInterval/2 + time.Millisecond)
 				}
 				assert.NotZero(t, requests.Load())
 			})
+		})
+	}
+}
+
+// A client with slow responses keeps its cluster while a deployment replaces a node
+// every 20 seconds, and the client's own node last. If the nodes drain, they may
+// also leave together.
+func TestSlowCluster_Deployment(t *testing.T) {
+	for phase := range 20 {
+		synctest.Test(t, func(t *testing.T) {
+			c := &replaceableCluster{fakeCluster: newFakeCluster(t)}
+			add := func() *fakeNode {
+				n := c.addNode()
+				send := n.send
+				n.send = func(ctx context.Context, r *chatpb.SendRequest) (*chatpb.SendResponse, error) {
+					sleepContext(ctx, retry.SlowResponse)
+					return send(ctx, r)
+				}
+				return n.fakeNode
+			}
+			cl := c.newClient(add(), add(), add())
+			work := func(d time.Duration) {
+				for end := time.Now().Add(d); time.Now().Before(end); {
+					assert.NoError(t, trySend(t.Context(), cl))
+				}
+			}
+
+			work(time.Duration(20+phase) * time.Second)
+			own := cl.Endpoints()[0]
+			for replaced := range 3 {
+				add()
+				work(15 * time.Second)
+				isNext := func(n *replaceableNode) bool { return (n.addr == own) == (replaced == 2) }
+				c.removeNode(slices.IndexFunc(c.members, isNext), chaterr.ErrClosed).kill()
+				work(5 * time.Second)
+			}
+
+			add()
+			for range 3 {
+				time.AfterFunc(3*time.Second, c.removeNode(0, chaterr.ErrDraining).kill)
+			}
+			work(5 * time.Second)
 		})
 	}
 }
