@@ -150,7 +150,8 @@ func TestAnnounceLeader_Limits(t *testing.T) {
 			h.announceLeader()
 			synctest.Wait()
 			assert.Equal(t, streams, woken.Load())
-			assert.True(t, time.Since(start) <= min(maxAnnouncementTurns*turn, heartbeatInterval))
+			limit := min(maxAnnouncementTurns*turn, heartbeatInterval+turn) // a turn that has begun also ends
+			assert.True(t, time.Since(start) <= limit, "it took %v", time.Since(start))
 		})
 	}
 }
