@@ -296,12 +296,16 @@ func (a adminTest) testOtherUser() {
 	host.sees(".list li", "lobby") // the new session replaces the buttons
 	host.click("nav button", "Accounts")
 	host.sees(".list li", "olga")
+
+	// Each render sets the property again, so the replacement must ignore that.
 	host.run(`const view = $("chat-admin-view"), { createAdmin } = view;
-	  view.createAdmin = (op) => ({ async createAccount(request) {
+	  const delayed = (op) => ({ async createAccount(request) {
 	    const response = await createAdmin(op).createAccount(request);
 	    await new Promise((resolve) => (globalThis.respond = resolve));
 	    return response;
-	  } })`)
+	  } });
+	  Object.defineProperty(view, "createAdmin", { get: () => delayed, set() {} });
+	  element.requestUpdate()`)
 	host.click("button", "Create bot")
 	host.setValue("dialog [name=name]", "late")
 	host.click("dialog .primary", "")
