@@ -30,6 +30,7 @@ func (m *Membership) reconcileServers(servers []nodeinfo.Server, version uint64)
 	isDraining := func(s serverState) bool { return s.Draining && s.Answers }
 	if len(leaving) > 0 || slices.ContainsFunc(m.serverStates(servers, nil), isDraining) {
 		leaving, err = m.confirmLeaving(m.ctx, servers)
+		m.readRemovals() // the status must not show a change without its reason
 	}
 	if err != nil {
 		m.log.Info("cannot find out which servers are removed", zap.Error(err))
