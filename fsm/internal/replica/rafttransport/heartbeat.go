@@ -25,6 +25,7 @@ const maxLeaseTimeouts = 3
 type followerContact struct {
 	term    uint64         // of the leader
 	heardAt time.Time      // the last response, or the first heartbeat of the term
+	toldAt  time.Time      // when raft last learned of a contact; zero after a failure
 	call    *heartbeatCall // nil unless a heartbeat is on its way
 }
 
@@ -41,26 +42,58 @@ func (t *Transport) sendHeartbeat(
 ) error {
 	t.recordVictory(req.Term)
 	contact := t.contactOf(id, req.Term)
+	delay := t.extensionDelay(contact)
 	call := t.startHeartbeat(id, address, *req, contact)
 
-	// Raft pauses for up to a fifth of the timeout between two calls.
-	ticker := time.NewTicker(t.timeout / 4)
-	defer ticker.Stop()
-	for {
-		select {
-		case <-call.done:
+	// Each wait also costs a round of the scheduler, which can take half a
+	// timeout. So a call that is late already does not wait at all.
+	for ; ; delay = t.extensionInterval() {
+		if delay > 0 && call.await(delay) {
 			*resp = call.resp
+			if call.err == nil {
+				t.recordTold(contact)
+			}
 			return call.err
-		case <-ticker.C:
 		}
-
 		if t.mayExtendLease(contact) {
 			// Raft takes any response for a contact, but only a success for a
 			// confirmation of its leadership.
 			*resp = raft.AppendEntriesResponse{Term: req.Term}
+			t.recordTold(contact)
 			return nil
 		}
 	}
+}
+
+// await reports whether the heartbeat ends within a time.
+func (c *heartbeatCall) await(timeout time.Duration) bool {
+	select {
+	case <-c.done:
+		return true
+	case <-time.After(timeout):
+		return false
+	}
+}
+
+// extensionInterval is how often raft should learn of a contact.
+func (t *Transport) extensionInterval() time.Duration { return t.timeout / 4 }
+
+// extensionDelay returns how long a call of raft waits before its first attempt
+// to extend the lease. After a failure it has a whole interval, so that raft
+// learns of a follower that has ended.
+func (t *Transport) extensionDelay(contact *followerContact) time.Duration {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if contact.toldAt.IsZero() {
+		return t.extensionInterval()
+	}
+	return t.extensionInterval() - time.Since(contact.toldAt)
+}
+
+func (t *Transport) recordTold(contact *followerContact) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	contact.toldAt = time.Now()
 }
 
 // contactOf returns the contact with a follower in a term. Raft may still send
@@ -112,6 +145,8 @@ func (t *Transport) finishHeartbeat(id raft.ServerID, contact *followerContact, 
 	contact.call = nil
 	if err == nil {
 		contact.heardAt = time.Now()
+	} else {
+		contact.toldAt = time.Time{}
 	}
 }
 

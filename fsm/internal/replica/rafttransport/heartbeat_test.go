@@ -23,6 +23,7 @@ type slowFollower struct {
 	random        *rand.Rand
 	inFlight, max int
 	heardAt       time.Time // of the last response
+	failedAt      time.Time // of the last loss
 }
 
 func (f *slowFollower) AppendEntries(
@@ -45,6 +46,7 @@ func (f *slowFollower) AppendEntries(
 	defer f.mu.Unlock()
 	f.inFlight--
 	if isLost {
+		f.failedAt = time.Now()
 		return errors.New("connection lost")
 	}
 	f.heardAt = time.Now()
@@ -58,8 +60,15 @@ func (f *slowFollower) silence() time.Duration {
 	return time.Since(f.heardAt)
 }
 
+func (f *slowFollower) hasFailedSince(t time.Time) bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return !f.failedAt.Before(t)
+}
+
 // A leader extends its lease exactly while it is overloaded and the follower has
-// responded recently. An extension never confirms anything.
+// responded recently, and in time even if raft calls late. An extension never
+// confirms anything.
 func TestHeartbeat_Random(t *testing.T) {
 	const maxSilence = maxLeaseTimeouts * testHeartbeatTimeout
 	var extensions atomic.Int64
@@ -71,16 +80,25 @@ func TestHeartbeat_Random(t *testing.T) {
 			leader := newTestTransport(follower)
 			isOverloaded := false
 			leader.isOverloaded = func() bool { return isOverloaded }
+			var contactAt time.Time // as raft knows it
 
 			for range 200 {
 				isOverloaded = random.IntN(4) > 0
 				mustExtend := isOverloaded && follower.silence() < maxSilence-testHeartbeatTimeout/4
 
 				start := time.Now()
+				maxWait := testHeartbeatTimeout / 4
+				if !follower.hasFailedSince(contactAt) {
+					maxWait = max(0, maxWait-time.Since(contactAt))
+				}
+
 				var resp raft.AppendEntriesResponse
 				err := leader.AppendEntries("b", "b", &raft.AppendEntriesRequest{Term: 3}, &resp)
 				if mustExtend {
-					assert.True(t, time.Since(start) <= testHeartbeatTimeout/4, "raft has waited %v", time.Since(start))
+					assert.True(t, time.Since(start) <= maxWait, "raft has waited %v", time.Since(start))
+				}
+				if err == nil {
+					contactAt = time.Now()
 				}
 
 				switch {
@@ -96,7 +114,7 @@ func TestHeartbeat_Random(t *testing.T) {
 				if random.IntN(4) == 0 { // raft's goroutine of an earlier term still runs
 					assert.Error(t, leader.AppendEntries("b", "b", &raft.AppendEntriesRequest{Term: 2}, &resp))
 				}
-				time.Sleep(time.Duration(random.Int64N(int64(testHeartbeatTimeout / 5))))
+				time.Sleep(time.Duration(random.Int64N(int64(testHeartbeatTimeout / 2))))
 			}
 
 			time.Sleep(time.Hour) // for the last heartbeat
@@ -105,4 +123,39 @@ func TestHeartbeat_Random(t *testing.T) {
 		})
 	})
 	assert.NotZero(t, extensions.Load())
+}
+
+// refusingFollower has ended, so each heartbeat fails quickly.
+type refusingFollower struct {
+	Network
+	hasEnded atomic.Bool
+}
+
+func (f *refusingFollower) AppendEntries(
+	raft.ServerID, raft.ServerAddress, *raft.AppendEntriesRequest, *raft.AppendEntriesResponse,
+) error {
+	time.Sleep(time.Millisecond)
+	if f.hasEnded.Load() {
+		return errors.New("connection refused")
+	}
+	return nil
+}
+
+// Extensions do not hide from an overloaded leader that its follower has ended.
+func TestHeartbeat_EndedFollower(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		follower := &refusingFollower{}
+		leader := newTestTransport(follower)
+		leader.isOverloaded = func() bool { return true }
+		sendLate := func() error {
+			time.Sleep(testHeartbeatTimeout / 2)
+			return leader.AppendEntries("b", "b", &raft.AppendEntriesRequest{Term: 3}, &raft.AppendEntriesResponse{})
+		}
+		assert.NoError(t, sendLate())
+
+		follower.hasEnded.Store(true)
+		assert.NoError(t, sendLate(), "the extension precedes the failure")
+		assert.Error(t, sendLate())
+		assert.Error(t, sendLate())
+	})
 }
