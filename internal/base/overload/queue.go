@@ -233,4 +233,7 @@ func (q *queue) probeScheduler() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.probing = false
+	if now := time.Now(); now.Sub(q.probeTime) > maxSchedulerDelay {
+		q.overloadedUntil = now.Add(overloadTime)
+	}
 }

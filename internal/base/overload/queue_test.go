@@ -57,6 +57,25 @@ func TestQueue(t *testing.T) {
 	}
 }
 
+// A node whose clients wait for an election asks seldom. A slow measurement
+// counts even if nobody has asked while it ran.
+func TestQueue_RareCalls(t *testing.T) {
+	for _, round := range []time.Duration{maxSchedulerDelay / 2, 2 * maxSchedulerDelay} {
+		synctest.Test(t, func(t *testing.T) {
+			q := newQueue(nil)
+			q.yield = func() { time.Sleep(round) }
+
+			assert.False(t, q.IsOverloaded())
+			time.Sleep(overloadTime / 2)
+			assert.Equal(t, round > maxSchedulerDelay, q.IsOverloaded())
+
+			time.Sleep(round + overloadTime)
+			assert.False(t, q.IsOverloaded())
+			time.Sleep(round) // for the last probe
+		})
+	}
+}
+
 // newOverloadedQueue returns a queue that gives one turn each millisecond.
 func newOverloadedQueue() *queue {
 	q := NewTestQueue(func() { time.Sleep(time.Millisecond) }).(*queue)
