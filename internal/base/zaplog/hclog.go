@@ -45,11 +45,22 @@ func raftLevel(level hclog.Level, args []any) zapcore.Level {
 	switch {
 	case level == hclog.Error && !isExpectedError(args):
 		return zap.ErrorLevel
+	case level == hclog.Warn && isAboutMissingEntry(args):
+		return zap.DebugLevel
 	case level == hclog.Warn || level == hclog.Info:
 		return zap.InfoLevel
 	default:
 		return zap.DebugLevel
 	}
+}
+
+// isAboutMissingEntry reports whether a line says that the log lacks an entry. A
+// follower writes it whenever a commit notification overtakes its entry.
+func isAboutMissingEntry(args []any) bool {
+	return slices.ContainsFunc(args, func(arg any) bool {
+		err, _ := arg.(error)
+		return errors.Is(err, raft.ErrLogNotFound)
+	})
 }
 
 // isExpectedError reports whether the arguments of a line of raft describe an

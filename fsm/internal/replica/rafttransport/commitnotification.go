@@ -12,6 +12,10 @@ import "github.com/hashicorp/raft"
 // follower accepts it only if it has this entry. Two logs with an entry of the
 // same index and term are equal up to that entry (Log Matching, figure 3 of the
 // raft paper). The follower may therefore commit the entry.
+//
+// A follower that is not part of the quorum may still be receiving the entry. Its
+// notification leaves early, and can overtake the entry, which has another
+// tunnel. It is then repeated when the follower has confirmed the entry.
 
 // notifyFollowers sends commit notifications for an entry that this node has
 // applied.
@@ -37,10 +41,11 @@ func (t *Transport) notifyFollowers(committed entryID) {
 // leader has no newer entry.
 func (t *Transport) notifyCommitLocked(id raft.ServerID, p *followerProgress) {
 	index := t.lastCommitted.index
-	isSent := p.match == t.lastCommitted || (p.call != nil && p.call.last == t.lastCommitted)
+	isEarly := p.match != t.lastCommitted
+	isOnItsWay := p.call != nil && p.call.last == t.lastCommitted
 	isTold := p.confirmedCommit >= index || p.notifiedCommit >= index
 	hasNewerEntry := t.lastStored > index
-	if !isSent || isTold || hasNewerEntry {
+	if isTold || hasNewerEntry || (isEarly && (!isOnItsWay || p.overtaken == index)) {
 		return
 	}
 
@@ -55,7 +60,7 @@ func (t *Transport) notifyCommitLocked(id raft.ServerID, p *followerProgress) {
 
 	t.spawn(func() {
 		var resp raft.AppendEntriesResponse
-		if err := t.outbox.AppendEntries(id, p.address, req, &resp); err != nil || !resp.Success {
+		if err := t.outbox.AppendEntries(id, p.address, req, &resp); err != nil {
 			// There is no need to retry. Raft's next message contains the
 			// commit index, and is not delayed while the follower has not
 			// confirmed it.
@@ -64,7 +69,14 @@ func (t *Transport) notifyCommitLocked(id raft.ServerID, p *followerProgress) {
 
 		t.mu.Lock()
 		defer t.mu.Unlock()
-		p.confirmedCommit = max(p.confirmedCommit, index)
+		switch {
+		case resp.Success:
+			p.confirmedCommit = max(p.confirmedCommit, index)
+		case isEarly && p == t.followers[id] && p.notifiedCommit == index:
+			p.overtaken = index
+			p.notifiedCommit = 0
+			t.notifyCommitLocked(id, p)
+		}
 	})
 }
 

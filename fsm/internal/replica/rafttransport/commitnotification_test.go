@@ -1,12 +1,16 @@
 package rafttransport
 
 import (
+	"math/rand/v2"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/alecthomas/assert/v2"
 	"github.com/hashicorp/raft"
+
+	"example.com/chat/internal/dev/randomized"
 )
 
 // A follower is notified only if the committed entry is the last one that it
@@ -70,9 +74,9 @@ func (r *recordingTransport) AppendEntries(_ raft.ServerID, _ raft.ServerAddress
 	return nil
 }
 
-// A follower that still writes the committed entry is notified once, and its
-// rejection changes nothing. The same index of another term is a different
-// entry.
+// A follower that still writes the committed entry is notified early. If that
+// overtakes the entry, it is notified again, after its confirmation. The same
+// index of another term is a different entry.
 func TestCommitNotification_Early(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		leader, b := newLeader(t)
@@ -87,10 +91,75 @@ func TestCommitNotification_Early(t *testing.T) {
 		assert.Equal(t, [4]uint64{0, 11, 3, 11}, [4]uint64{uint64(len(n.Entries)), n.PrevLogEntry, n.PrevLogTerm, n.LeaderCommitIndex})
 
 		n.response <- &raft.AppendEntriesResponse{Term: 3}
-		entries.response <- &raft.AppendEntriesResponse{Term: 3, Success: true}
-		synctest.Wait()
+		time.Sleep(time.Second)
 		p := leader.followers["b"]
-		assert.True(t, p.match == entryID{11, 3} && p.confirmedCommit < 11)
+		assert.True(t, p.confirmedCommit < 11)
+		assert.Zero(t, b.receiveWaiting(), "a second notification before the confirmation")
+
+		entries.response <- &raft.AppendEntriesResponse{Term: 3, Success: true}
+		b.accept()
+		synctest.Wait()
+		assert.Equal(t, 11, p.confirmedCommit)
+	})
+}
+
+// receiveWaiting returns the next message, or nil if the leader sends none now.
+func (b *blockingTransport) receiveWaiting() *message {
+	synctest.Wait()
+	select {
+	case m := <-b.messages:
+		return m
+	default:
+		return nil
+	}
+}
+
+// In whichever order a follower receives and answers its messages, it learns of
+// each commit without raft's timer, from at most two notifications. Each of them
+// commits only the entry that it names.
+func TestCommitNotification_Random(t *testing.T) {
+	randomized.Run(t, randomized.Seeds{Count: 20}, func(t *testing.T, seed uint64) {
+		synctest.Test(t, func(t *testing.T) {
+			random := rand.New(rand.NewPCG(seed, 0))
+			leader, b := newLeader(t)
+			stored := uint64(10)
+			var committed uint64
+
+			for index := uint64(11); index < 40; index++ {
+				// Each step that is possible now runs next with the same chance.
+				steps := []func(){func() { leader.notifyFollowers(entryID{index, 3}) }}
+				notifications := 0
+				receive := func(m *message) {
+					resp := &raft.AppendEntriesResponse{Term: 3, Success: m.PrevLogEntry <= stored}
+					if resp.Success {
+						stored = max(stored, lastEntry(m.AppendEntriesRequest).index)
+						committed = max(committed, m.LeaderCommitIndex)
+					}
+					if len(m.Entries) == 0 {
+						notifications++
+						assert.Equal(t, m.PrevLogEntry, m.LeaderCommitIndex)
+					}
+					steps = append(steps, func() { m.response <- resp })
+				}
+
+				leader.sendNewEntries(newEntries(index, index, 3))
+				for {
+					for m := b.receiveWaiting(); m != nil; m = b.receiveWaiting() {
+						steps = append(steps, func() { receive(m) })
+					}
+					if len(steps) == 0 {
+						break
+					}
+					i := random.IntN(len(steps))
+					step := steps[i]
+					steps = slices.Delete(steps, i, i+1)
+					step()
+				}
+
+				assert.Equal(t, index, committed)
+				assert.True(t, notifications <= 2, "%d notifications", notifications)
+			}
+		})
 	})
 }
 

@@ -32,7 +32,8 @@ type followerProgress struct {
 	match           entryID   // last entry that the follower has confirmed
 	matchTime       time.Time // when it has first confirmed that entry
 	confirmedCommit uint64    // highest commit index that it has confirmed
-	notifiedCommit  uint64    // highest index in a commit notification
+	notifiedCommit  uint64    // of the last commit notification; 0 if it must be repeated
+	overtaken       uint64    // last index whose notification arrived before its entry
 	requested       uint64    // last index that raft has asked to send
 	lastResponse    time.Time // when raft last received a response
 
