@@ -53,10 +53,7 @@ func (m *Membership) MayHandOver() bool {
 		return false
 	}
 
-	m.mu.Lock()
-	removals := m.removals
-	m.mu.Unlock()
-	return mustAskLeader(servers, m.options.Self, removals, m.maxVoters())
+	return mustAskLeader(servers, m.options.Self, m.options.Raft.RemovedServers(), m.maxVoters())
 }
 
 // mustAskLeader applies findMayStop to what each node knows. It expects the most

@@ -22,7 +22,7 @@ type joiningNode struct {
 	hasSnapshot atomic.Bool
 }
 
-func (*joiningNode) RemovedServers() ([]nodeinfo.Removal, error) { return nil, nil }
+func (*joiningNode) RemovedServers() []nodeinfo.Removal { return nil }
 
 func (*joiningNode) Clock() (wall, now time.Time) { return time.Now(), time.Now() }
 
@@ -187,11 +187,11 @@ func (r *restartedLeader) Level() uint32 {
 	return 2
 }
 
-func (r *restartedLeader) RemovedServers() ([]nodeinfo.Removal, error) {
+func (r *restartedLeader) RemovedServers() []nodeinfo.Removal {
 	if !r.hasApplied {
-		return nil, nil
+		return nil
 	}
-	return []nodeinfo.Removal{{ServerID: "b/1"}}, nil
+	return []nodeinfo.Removal{{ServerID: "b/1"}}
 }
 
 // TestAdmitNode_NewLeader: a leader that has just started rejects the nodes that

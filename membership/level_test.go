@@ -39,8 +39,8 @@ func (l *fakeServers) Servers() ([]nodeinfo.Server, uint64, error) {
 	return l.servers, l.version.Load(), nil
 }
 
-func (*fakeServers) Linearizable(context.Context) error          { return nil }
-func (*fakeServers) RemovedServers() ([]nodeinfo.Removal, error) { return nil, nil }
+func (*fakeServers) Linearizable(context.Context) error { return nil }
+func (*fakeServers) RemovedServers() []nodeinfo.Removal { return nil }
 
 // levelPeers are servers that respond with their levels.
 type levelPeers struct {

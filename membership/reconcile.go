@@ -26,15 +26,14 @@ func (m *Membership) reconcileServers(servers []nodeinfo.Server, version uint64)
 	// A new leader may not have applied yet the command with which an operator
 	// has kept a server. It must not let a draining server stop either, while the
 	// demotion of that server is not committed.
-	leaving, err := m.findLeaving(servers)
+	leaving := m.findLeaving(servers)
 	isDraining := func(s serverState) bool { return s.Draining && s.Answers }
 	if len(leaving) > 0 || slices.ContainsFunc(m.serverStates(servers, nil), isDraining) {
-		leaving, err = m.confirmLeaving(m.ctx, servers)
-		m.readRemovals() // the status must not show a change without its reason
-	}
-	if err != nil {
-		m.log.Info("cannot find out which servers are removed", zap.Error(err))
-		return
+		var err error
+		if leaving, err = m.confirmLeaving(m.ctx, servers); err != nil {
+			m.log.Info("cannot find out which servers are removed", zap.Error(err))
+			return
+		}
 	}
 
 	states := m.serverStates(servers, leaving)
@@ -55,7 +54,7 @@ func (m *Membership) reconcileServers(servers []nodeinfo.Server, version uint64)
 	}
 
 	after, _ := next.apply(states, m.options.Self.ServerID)
-	err = m.confirmQuorum(after)
+	err := m.confirmQuorum(after)
 	if err == nil {
 		err = m.makeChange(next, version)
 	}
@@ -70,14 +69,13 @@ func (m *Membership) reconcileServers(servers []nodeinfo.Server, version uint64)
 
 // findLeaving returns the server IDs of the servers that are marked for
 // removal, as far as this node has applied the log.
-func (m *Membership) findLeaving(servers []nodeinfo.Server) (leaving []string, err error) {
-	removals, err := m.options.Raft.RemovedServers()
-	for _, r := range removals {
+func (m *Membership) findLeaving(servers []nodeinfo.Server) (leaving []string) {
+	for _, r := range m.options.Raft.RemovedServers() {
 		if _, isServer := findByServerID(servers, r.ServerID); isServer {
 			leaving = append(leaving, r.ServerID)
 		}
 	}
-	return leaving, err
+	return leaving
 }
 
 // confirmLeaving is like findLeaving, but first waits until this node has
@@ -92,7 +90,7 @@ func (m *Membership) confirmLeaving(ctx context.Context, servers []nodeinfo.Serv
 	m.confirmedIndex = cmp.Or(m.confirmedIndex, applied)
 	m.mu.Unlock()
 
-	return m.findLeaving(servers)
+	return m.findLeaving(servers), nil
 }
 
 // serverStates describes the servers for planChange.

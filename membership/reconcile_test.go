@@ -19,11 +19,11 @@ type promotingRaft struct {
 	promoted string
 }
 
-func (*promotingRaft) Leader() string                              { return "a" }
-func (*promotingRaft) Applied() uint64                             { return 0 }
-func (*promotingRaft) Clock() (wall, now time.Time)                { return time.Now(), time.Now() }
-func (*promotingRaft) SetUsageLimit(int64)                         {}
-func (*promotingRaft) RemovedServers() ([]nodeinfo.Removal, error) { return nil, nil }
+func (*promotingRaft) Leader() string                     { return "a" }
+func (*promotingRaft) Applied() uint64                    { return 0 }
+func (*promotingRaft) Clock() (wall, now time.Time)       { return time.Now(), time.Now() }
+func (*promotingRaft) SetUsageLimit(int64)                {}
+func (*promotingRaft) RemovedServers() []nodeinfo.Removal { return nil }
 
 func (r *promotingRaft) AddVoter(serverID, _ string, _ uint64) error {
 	r.promoted = serverID
@@ -90,43 +90,4 @@ func TestReconcileServers_DeathBeforePromotion(t *testing.T) {
 			})
 		})
 	}
-}
-
-// markingRaft is the raft of the leader "a", whose operator has just removed "c".
-type markingRaft struct {
-	promotingRaft
-	onRemoval func()
-}
-
-func (*markingRaft) Linearizable(context.Context) error { return nil }
-
-func (*markingRaft) RemovedServers() ([]nodeinfo.Removal, error) {
-	return []nodeinfo.Removal{{ServerID: "c"}}, nil
-}
-
-func (r *markingRaft) Remove(string, uint64) error {
-	r.onRemoval()
-	return nil
-}
-
-// The status has the marks of a removal before the servers change for it, also if
-// the marks have arrived during this update.
-func TestReconcileServers_StatusHasMarks(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		servers := []nodeinfo.Server{{ID: "a", ServerID: "a", Voter: true}, {ID: "c", ServerID: "c"}}
-		leader := &markingRaft{}
-		m := New(Options{
-			Self:        nodeinfo.Info{ID: "a", ServerID: "a", MaxVoters: 5},
-			Raft:        leader,
-			Peers:       &dyingPeers{},
-			Store:       &memoryStore{},
-			AddressBook: NewAddressBook(),
-			Logger:      zap.NewNop(),
-		})
-
-		wasMarked := false
-		leader.onRemoval = func() { wasMarked = isMarked(m.removals, servers[1]) }
-		m.reconcileServers(servers, 1)
-		assert.True(t, wasMarked)
-	})
 }

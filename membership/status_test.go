@@ -60,6 +60,8 @@ type replayingRaft struct {
 func (r replayingRaft) Leader() string { return r.leader }
 func (replayingRaft) Applied() uint64  { return 0 }
 func (replayingRaft) Level() uint32    { return 0 }
+
+func (replayingRaft) RemovedServers() []nodeinfo.Removal { return nil }
 func (replayingRaft) Servers() ([]nodeinfo.Server, uint64, error) {
 	return []nodeinfo.Server{{ID: "a", ServerID: "a", Voter: true}, {ID: "gone", ServerID: "gone", Voter: true}}, 1, nil
 }

@@ -39,7 +39,8 @@ type Batch struct {
 	nextEventNumber uint32  // number of the next event in the entry
 	hasSinks        bool    // at the start of the entry
 	quota           *int64  // of the cluster, or nil if it was not read yet
-	settingsChanged bool
+
+	settingsChanged, removedServersChanged bool
 }
 
 // NewBatch starts a batch.
@@ -149,6 +150,11 @@ func (b *Batch) Commit() ([]Event, error) {
 
 	if b.settingsChanged {
 		if err := b.state.readBackupWindow(); err != nil {
+			return nil, err
+		}
+	}
+	if b.removedServersChanged {
+		if err := b.state.readRemovedServers(); err != nil {
 			return nil, err
 		}
 	}

@@ -12,6 +12,19 @@ func (v *View) RemovedServers() ([]*fsmpb.RemovedServer, error) {
 	return v.removedServers(), v.err
 }
 
+// RemovedServers returns [View.RemovedServers] as of the last committed batch.
+// Nobody may modify the result. Unlike most methods, it may be called while a
+// batch is applied, and does not wait for the disk.
+func (s *State) RemovedServers() []*fsmpb.RemovedServer { return *s.removedServers.Load() }
+
+// readRemovedServers runs at the start, and after each batch that has written
+// the record.
+func (s *State) readRemovedServers() error {
+	r := reader{store: s.db}
+	s.removedServers.Store(new(r.removedServers()))
+	return r.err
+}
+
 func (r *reader) removedServers() []*fsmpb.RemovedServer {
 	var rec fsmpb.RemovedServers
 	r.get(removedServersKey(), &rec)
@@ -57,6 +70,7 @@ func (t *tx) keepServers(c *KeepServers) *Result {
 
 func (t *tx) putRemovedServers(servers []*fsmpb.RemovedServer) {
 	t.put(removedServersKey(), &fsmpb.RemovedServers{Servers: servers})
+	t.batch.removedServersChanged = true
 }
 
 func withoutServer(servers []*fsmpb.RemovedServer, id string) []*fsmpb.RemovedServer {

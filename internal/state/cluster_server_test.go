@@ -2,6 +2,7 @@ package state
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
@@ -10,6 +11,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/dev/must"
+	"example.com/chat/internal/dev/randomized"
 	"example.com/chat/internal/state/fsmpb"
 )
 
@@ -99,4 +102,27 @@ func TestRemoveServers_Limit(t *testing.T) {
 		got.applyBatch(got.missingEntries(want, 7))
 	}
 	checkEqual(t, got, want)
+}
+
+// The marks in memory are those in the store, after each batch and after a start.
+func TestRemovedServers_InMemory(t *testing.T) {
+	randomized.Run(t, randomized.Seeds{Count: 5}, func(t *testing.T, seed uint64) {
+		random := rand.New(rand.NewPCG(seed, 0))
+		source := newHarness(t)
+		for range 50 {
+			ids := []string{fmt.Sprint("n", random.IntN(4), "/1"), fmt.Sprint("n", random.IntN(4), "/1")}
+			payloads := []proto.Message{&RemoveServers{ServerIds: ids}, &KeepServers{ServerIds: ids}, &ExpireOperations{}}
+			source.mustApply(Actor{}, payloads[random.IntN(len(payloads))])
+		}
+
+		h := newHarness(t)
+		for len(h.log) < len(source.log) {
+			h.applyBatch(h.missingEntries(source, 1+random.IntN(3)))
+			stored := &fsmpb.RemovedServers{Servers: must.Get(h.newView().RemovedServers())}
+			for _, s := range []*State{h.state, must.Get(Open(h.db, CurrentLevel))} {
+				inMemory := &fsmpb.RemovedServers{Servers: s.RemovedServers()}
+				assert.True(t, proto.Equal(stored, inMemory), "memory has %v, and the store %v", inMemory, stored)
+			}
+		}
+	})
 }

@@ -33,7 +33,8 @@ type State struct {
 	db   *pebble.DB
 	meta *fsmpb.Meta // as of the last committed batch
 
-	backupWindow BackupWindow // the same
+	backupWindow   BackupWindow                           // the same
+	removedServers atomic.Pointer[[]*fsmpb.RemovedServer] // the same
 
 	maxLevel uint32 // highest feature level that this node supports
 
@@ -100,7 +101,7 @@ func Open(db *pebble.DB, maxLevel uint32) (_ *State, err error) {
 		importFilter:     importFilter{size: importFilterWords},
 	}
 	s.retentionLog.reset(meta.Index)
-	return s, s.readBackupWindow()
+	return s, errors.Join(s.readBackupWindow(), s.readRemovedServers())
 }
 
 // markCorruption adds [chaterr.ErrCorrupt] to an error with which Pebble reports

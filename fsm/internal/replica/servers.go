@@ -241,23 +241,16 @@ func (r *Replica) MarkKept(ctx context.Context, serverIDs []string) error {
 }
 
 // RemovedServers returns the marked servers in the state that this node has
-// applied, in the order of their marks.
-func (r *Replica) RemovedServers() (removals []nodeinfo.Removal, err error) {
-	v, err := r.View()
-	if err != nil {
-		return nil, err
-	}
-	defer func() { err = errors.Join(err, v.Close()) }()
-
-	servers, err := v.RemovedServers()
-	for _, s := range servers {
+// applied, in the order of their marks. It does not wait for the disk.
+func (r *Replica) RemovedServers() (removals []nodeinfo.Removal) {
+	for _, s := range r.options.FSM.RemovedServers() {
 		removals = append(removals, nodeinfo.Removal{
 			ServerID: s.ServerId,
 			Operator: s.Operator,
 			Time:     time.UnixMilli(s.TimeMs),
 		})
 	}
-	return removals, err
+	return removals
 }
 
 // TransferLeadership makes another voter the leader if this node is the leader.

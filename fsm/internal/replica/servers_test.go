@@ -26,18 +26,18 @@ func TestMarkRemoved(t *testing.T) {
 			r := m.node().replica
 			now := time.Now()
 			assert.NoError(t, r.MarkRemoved(t.Context(), []string{"x/1", "y/1"}, "ann"))
-			got, err := r.RemovedServers()
-			if err != nil || len(got) != 2 ||
+			got := r.RemovedServers()
+			if len(got) != 2 ||
 				got[0] != (nodeinfo.Removal{ServerID: "x/1", Operator: "ann", Time: got[0].Time}) ||
 				got[0].Time.Sub(now).Abs() > time.Second {
-				t.Errorf("%s: got %v, %v", m.id, got, err)
+				t.Errorf("%s: got %v", m.id, got)
 			}
 
 			// one node may have many marks, for different directories
 			many := slices.Repeat([]string{"x/1", "y/1"}, state.MaxRemove)
 			assert.NoError(t, r.MarkKept(t.Context(), many))
-			if got, err := r.RemovedServers(); err != nil || len(got) > 0 {
-				t.Errorf("%s: after MarkKept: got %v, %v", m.id, got, err)
+			if got := r.RemovedServers(); len(got) > 0 {
+				t.Errorf("%s: after MarkKept: got %v", m.id, got)
 			}
 
 			if err := r.MarkRemoved(t.Context(), nil, ""); !errors.Is(err, chaterr.ErrInvalid) {

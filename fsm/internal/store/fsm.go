@@ -24,6 +24,7 @@ import (
 	"example.com/chat/fsm/internal/diskfs"
 	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/internal/state"
+	"example.com/chat/internal/state/fsmpb"
 )
 
 const (
@@ -196,6 +197,14 @@ func (f *FSM) Consistency() state.Consistency { return *f.comparison.Load() }
 // BackupWindow returns the setting of the continuous backup, as of the last
 // applied entry. It does not block.
 func (f *FSM) BackupWindow() state.BackupWindow { return *f.window.Load() }
+
+// RemovedServers returns the servers that an operator has removed, as of the last
+// applied entry. It does not wait for the disk. Nobody may modify the result.
+func (f *FSM) RemovedServers() []*fsmpb.RemovedServer {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.state.RemovedServers()
+}
 
 // MaxLevel returns the highest feature level that the node supports.
 func (f *FSM) MaxLevel() uint32 { return f.options.MaxLevel }
