@@ -38,7 +38,8 @@ func (t *Transport) notifyFollowers(committed entryID) {
 // notifyCommitLocked sends a commit notification to one follower if three
 // conditions hold: the last committed entry is the follower's last entry or is
 // on its way there, the follower has not been told of this commit, and the
-// leader has no newer entry.
+// leader has no newer entry. After a notification has overtaken the entry, only
+// the confirmed entry counts.
 func (t *Transport) notifyCommitLocked(id raft.ServerID, p *followerProgress) {
 	index := t.lastCommitted.index
 	isEarly := p.match != t.lastCommitted

@@ -50,16 +50,14 @@ func (t *Transport) sendHeartbeat(
 	for ; ; delay = t.extensionInterval() {
 		if delay > 0 && call.await(delay) {
 			*resp = call.resp
-			if call.err == nil {
-				t.recordTold(contact)
-			}
+			t.recordTold(contact, call)
 			return call.err
 		}
 		if t.mayExtendLease(contact) {
 			// Raft takes any response for a contact, but only a success for a
 			// confirmation of its leadership.
 			*resp = raft.AppendEntriesResponse{Term: req.Term}
-			t.recordTold(contact)
+			t.recordTold(contact, call)
 			return nil
 		}
 	}
@@ -90,10 +88,13 @@ func (t *Transport) extensionDelay(contact *followerContact) time.Duration {
 	return t.extensionInterval() - time.Since(contact.toldAt)
 }
 
-func (t *Transport) recordTold(contact *followerContact) {
+// recordTold notes that raft's call returns, unless its heartbeat has failed.
+func (t *Transport) recordTold(contact *followerContact, call *heartbeatCall) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	contact.toldAt = time.Now()
+	if isOnItsWay := contact.call == call; isOnItsWay || call.err == nil {
+		contact.toldAt = time.Now()
+	}
 }
 
 // contactOf returns the contact with a follower in a term. Raft may still send

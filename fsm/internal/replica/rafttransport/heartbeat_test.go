@@ -146,7 +146,10 @@ func TestHeartbeat_EndedFollower(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		follower := &refusingFollower{}
 		leader := newTestTransport(follower)
-		leader.isOverloaded = func() bool { return true }
+		leader.isOverloaded = func() bool {
+			time.Sleep(2 * time.Millisecond) // the heartbeat fails meanwhile
+			return true
+		}
 		sendLate := func() error {
 			time.Sleep(testHeartbeatTimeout / 2)
 			return leader.AppendEntries("b", "b", &raft.AppendEntriesRequest{Term: 3}, &raft.AppendEntriesResponse{})
@@ -154,7 +157,7 @@ func TestHeartbeat_EndedFollower(t *testing.T) {
 		assert.NoError(t, sendLate())
 
 		follower.hasEnded.Store(true)
-		assert.NoError(t, sendLate(), "the extension precedes the failure")
+		assert.NoError(t, sendLate(), "a late call does not wait for the failure")
 		assert.Error(t, sendLate())
 		assert.Error(t, sendLate())
 	})
