@@ -45,7 +45,7 @@ func raftLevel(level hclog.Level, args []any) zapcore.Level {
 	switch {
 	case level == hclog.Error && !isExpectedError(args):
 		return zap.ErrorLevel
-	case level == hclog.Warn && isAboutMissingEntry(args):
+	case level == hclog.Warn && isAheadOfLog(args):
 		return zap.DebugLevel
 	case level == hclog.Warn || level == hclog.Info:
 		return zap.InfoLevel
@@ -54,13 +54,15 @@ func raftLevel(level hclog.Level, args []any) zapcore.Level {
 	}
 }
 
-// isAboutMissingEntry reports whether a line says that the log lacks an entry. A
-// follower writes it whenever a commit notification overtakes its entry.
-func isAboutMissingEntry(args []any) bool {
-	return slices.ContainsFunc(args, func(arg any) bool {
-		err, _ := arg.(error)
-		return errors.Is(err, raft.ErrLogNotFound)
-	})
+// isAheadOfLog reports whether a line is about a message that continues after the
+// end of this node's log, as a commit notification that has overtaken its entry.
+func isAheadOfLog(args []any) bool {
+	if len(args) < 4 || args[0] != "previous-index" || args[2] != "last-index" {
+		return false
+	}
+	previous, _ := args[1].(uint64)
+	last, _ := args[3].(uint64)
+	return previous > last
 }
 
 // isExpectedError reports whether the arguments of a line of raft describe an

@@ -23,7 +23,8 @@ func TestNewHC_Levels(t *testing.T) {
 	l.Error("failed to take snapshot", "error", raft.ErrNothingNewToSnapshot)
 	l.Error("failed to take snapshot", "error",
 		errors.New("cannot take snapshot now, wait until the configuration entry at 9 has been applied (have applied 7)"))
-	l.Warn("failed to get previous log", "previous-index", 8, "last-index", 7, "error", raft.ErrLogNotFound)
+	l.Warn("failed to get previous log", "previous-index", uint64(8), "last-index", uint64(7), "error", raft.ErrLogNotFound)
+	l.Warn("failed to get previous log", "previous-index", uint64(6), "last-index", uint64(7), "error", raft.ErrLogNotFound)
 	l.Warn("heartbeat timeout reached, starting election")
 	l.Info("election won")
 
@@ -35,6 +36,7 @@ func TestNewHC_Levels(t *testing.T) {
 		zap.DebugLevel,
 		zap.DebugLevel,
 		zap.DebugLevel,
+		zap.InfoLevel,
 		zap.InfoLevel,
 		zap.InfoLevel,
 	} {
