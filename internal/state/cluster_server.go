@@ -17,8 +17,7 @@ func (v *View) RemovedServers() ([]*fsmpb.RemovedServer, error) {
 // batch is applied, and does not wait for the disk.
 func (s *State) RemovedServers() []*fsmpb.RemovedServer { return *s.removedServers.Load() }
 
-// readRemovedServers runs at the start, and after each batch that has written
-// the record.
+// readRemovedServers runs at the start, and after each write of the record.
 func (s *State) readRemovedServers() error {
 	r := reader{store: s.db}
 	s.removedServers.Store(new(r.removedServers()))

@@ -104,7 +104,7 @@ func TestRemoveServers_Limit(t *testing.T) {
 	checkEqual(t, got, want)
 }
 
-// The marks in memory are those in the store, after each batch and after a start.
+// The marks in memory are those in the store, after each batch, a start and a reset.
 func TestRemovedServers_InMemory(t *testing.T) {
 	randomized.Run(t, randomized.Seeds{Count: 5}, func(t *testing.T, seed uint64) {
 		random := rand.New(rand.NewPCG(seed, 0))
@@ -124,5 +124,9 @@ func TestRemovedServers_InMemory(t *testing.T) {
 				assert.True(t, proto.Equal(stored, inMemory), "memory has %v, and the store %v", inMemory, stored)
 			}
 		}
+
+		h.mustApply(Actor{}, &RemoveServers{ServerIds: []string{"n1/1"}})
+		assert.NoError(t, h.state.ResetForNewCluster(NewCluster{ID: "new", NowMS: h.nowMS}))
+		assert.Zero(t, h.state.RemovedServers())
 	})
 }

@@ -87,7 +87,7 @@ func (s *State) ResetForNewCluster(c NewCluster) error {
 
 	s.meta = meta
 	s.shared = newSharedReads()
-	return nil
+	return s.readRemovedServers()
 }
 
 // limitAccountTimes replaces creation times in the future. An erasure omits

@@ -82,7 +82,7 @@ type FSM struct {
 	options    Options
 	fs         diskfs.FS
 	snapshots  *Snapshots
-	state      *state.State // used only by raft's goroutine
+	state      *state.State // replaced by raft's goroutine; others read it with mu
 	applied    progress
 	timeMS     atomic.Int64
 	clusterID  atomic.Pointer[string]
