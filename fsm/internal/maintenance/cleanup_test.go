@@ -26,7 +26,7 @@ import (
 // services on real replicas with faults.
 type fakeLeader struct {
 	*store.FSM
-	t     *testing.T
+	t     testing.TB
 	actor state.Actor
 	room  uint64
 
@@ -41,7 +41,7 @@ type fakeLeader struct {
 }
 
 // newEmptyLeader is newFakeLeader without the account and the room.
-func newEmptyLeader(t *testing.T) (*fakeLeader, *Cleanup) {
+func newEmptyLeader(t testing.TB) (*fakeLeader, *Cleanup) {
 	f, err := store.Open(store.Options{
 		Dir:     "/state",
 		FS:      memdisk.New().Files(),
@@ -57,7 +57,7 @@ func newEmptyLeader(t *testing.T) (*fakeLeader, *Cleanup) {
 	return l, &Cleanup{replica: l, log: zap.NewNop()}
 }
 
-func newFakeLeader(t *testing.T) (*fakeLeader, *Cleanup) {
+func newFakeLeader(t testing.TB) (*fakeLeader, *Cleanup) {
 	l, c := newEmptyLeader(t)
 	account := l.mustApply(&state.RegisterAccount{Name: "alice", PasswordHash: "h"}).Account
 	session := l.mustApply(&state.CreateSession{Account: account, TokenHash: make([]byte, 32), PasswordVersion: 1})
