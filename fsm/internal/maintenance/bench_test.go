@@ -40,7 +40,10 @@ func BenchmarkCleanup(b *testing.B) {
 
 					assert.NoError(b, c.run(cleanup, b.Context()))
 				}
-				b.ReportMetric(float64(b.Elapsed().Microseconds())/float64(b.N*n), "µs/item")
+
+				perRun := b.Elapsed() / time.Duration(b.N)
+				assert.True(b, perRun < cleanupTurn, "the cleanup has stopped at the end of its turn, so its time means nothing")
+				b.ReportMetric(float64(perRun.Microseconds())/float64(n), "µs/item")
 			})
 		}
 	}
