@@ -116,16 +116,20 @@ func (b *batch) advance(ctx context.Context, elements []*element) error {
 	}
 	b.pending = append(b.pending, elements...)
 
-	// If the application has set a deadline, a call must make progress before it.
-	// skipSuspects can take as long as the pending elements, plus its probes.
-	limit := maxPendingTime
-	if deadline, ok := ctx.Deadline(); ok {
-		limit = time.Until(deadline) / 2
-	}
-	if time.Since(b.pendingSince) > limit {
+	if time.Since(b.pendingSince) > pendingLimit(ctx) {
 		return b.skipSuspects(ctx)
 	}
 	return nil
+}
+
+// pendingLimit returns how long elements may be pending. If the application has
+// set a deadline, a call must make progress before it. skipSuspects can take as
+// long as the pending elements, plus its probes.
+func pendingLimit(ctx context.Context) time.Duration {
+	if deadline, ok := ctx.Deadline(); ok {
+		return time.Until(deadline) / 2
+	}
+	return maxPendingTime
 }
 
 // keepsFailing sends an element alone, up to n times. It reports whether each

@@ -104,10 +104,7 @@ func TestWebhook_BlockingEvent(t *testing.T) {
 				must.Do(ann.Delete(t.Context(), room.ID, 2))
 			}
 			time.Sleep(4 * time.Minute)
-
-			// If the batch has ended before the last message, a stub is the probe.
-			isStub := func(text string) bool { return strings.HasPrefix(text, "(omitted)") }
-			assert.Equal(t, []string{"first", "last"}, slices.DeleteFunc(p.texts(), isStub))
+			assert.Equal(t, []string{"first", "last"}, p.texts())
 		})
 	}
 }

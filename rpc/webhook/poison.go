@@ -5,21 +5,19 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strings"
 	"time"
 
 	"go.uber.org/zap"
-	"google.golang.org/protobuf/proto"
-	"google.golang.org/protobuf/reflect/protoreflect"
 
+	"example.com/chat/internal/base/wait"
 	"example.com/chat/rpc/client"
 )
 
 // Users choose the content of events, so a poison event, which the receiver
 // always rejects, must not block the others. But after a wrong deployment, it
 // rejects all events with the same status, and they must wait. Only a probe
-// tells the two cases apart: a comparable event that the receiver accepts
-// meanwhile. A ping would say nothing about real events.
+// tells the two cases apart: a later, comparable event that the receiver
+// accepts meanwhile. See graceperiod.go for the case that there is none.
 //
 // One user can send thousands of poison events, so all events of a batch share
 // the probes. An event that fails after a probe has succeeded is a suspect, and
@@ -45,9 +43,9 @@ const (
 	// request for each waiting event. The next search continues with others.
 	maxFailedProbes = 3
 
-	// gracePeriod is how long after its Delay an event waits for a real probe,
-	// before a stub may take its place.
-	gracePeriod = 2 * time.Minute
+	// shortFault is how long a suspect gets before its last attempt. Quick
+	// retries would not even outlast the lag of the receiver's database.
+	shortFault = 5 * time.Second
 )
 
 // sendOrSuspect sends one element. It returns nil if the receiver accepts the
@@ -92,6 +90,7 @@ func (b *batch) skipSuspects(ctx context.Context) error {
 	}
 
 	suspects := slices.DeleteFunc(slices.Clone(pending), func(e *element) bool { return e.err == nil })
+	wait.Sleep(ctx, min(shortFault, pendingLimit(ctx))-time.Since(b.pendingSince))
 	if err := b.sendProbes(ctx); err != nil {
 		return err
 	}
@@ -100,7 +99,7 @@ func (b *batch) skipSuspects(ctx context.Context) error {
 		if b.isFlaky() {
 			attempts = max(1, confirmations-e.failures)
 		}
-		if !b.keepsFailing(ctx, e, attempts) || !b.hasProbe(e) {
+		if !b.keepsFailing(ctx, e, attempts) {
 			return cmp.Or(e.err, errFlaky)
 		}
 	}
@@ -133,10 +132,6 @@ func (b *batch) sendProbes(ctx context.Context) error {
 
 func (s *sender) isFlaky() bool { return time.Since(s.lastContradiction) < flakyPeriod }
 
-func (s *sender) isInGracePeriod(e *element) bool {
-	return time.Since(e.Time) <= s.options.Delay+gracePeriod
-}
-
 // addProbe looks for a probe for an element that has failed, and reports
 // whether the receiver has accepted one.
 func (b *batch) addProbe(ctx context.Context, e *element, later []*element) bool {
@@ -160,29 +155,24 @@ func (b *batch) addProbe(ctx context.Context, e *element, later []*element) bool
 
 // chooseProbes returns the elements that one search for a probe tries. It
 // prefers the events that were tried least, so that each gets its turn, and then
-// different users, because poison comes in floods.
-func (s *sender) chooseProbes(e *element, later []*element) (chosen []*element) {
-	candidates := slices.DeleteFunc(slices.Clone(later), func(probe *element) bool {
-		return probe.failures > 0 || !s.isProbeFor(probe, e)
+// those of other users, because poison comes in floods.
+func (b *batch) chooseProbes(e *element, later []*element) []*element {
+	probes := slices.DeleteFunc(slices.Clone(later), func(probe *element) bool {
+		return probe.failures > 0 || !b.isProbeFor(probe, e)
 	})
-
-	turns := map[string]int{e.User: 1} // by user
-	for len(candidates) > 0 && len(chosen) < maxFailedProbes {
-		best := slices.MinFunc(candidates, func(a, b *element) int {
-			return cmp.Or(
-				cmp.Compare(s.progress[a.Cursor].failedProbes, s.progress[b.Cursor].failedProbes),
-				cmp.Compare(turns[a.User], turns[b.User]),
-			)
-		})
-		chosen = append(chosen, best)
-		turns[best.User]++
-		candidates = slices.DeleteFunc(candidates, func(probe *element) bool { return probe == best })
+	rank := func(probe *element) int {
+		if probe.User == e.User {
+			return b.progress[probe.Cursor].failedProbes + 1
+		}
+		return b.progress[probe.Cursor].failedProbes
 	}
+	slices.SortStableFunc(probes, func(x, y *element) int { return cmp.Compare(rank(x), rank(y)) })
 
-	if stub := s.newStub(e); s.isProbeFor(stub, e) {
-		chosen = append(chosen, stub)
+	probes = probes[:min(len(probes), maxFailedProbes)]
+	if b.mayUseStub(e) {
+		probes = append(probes, b.newStub(e))
 	}
-	return chosen
+	return probes
 }
 
 func (b *batch) hasProbe(e *element) bool {
@@ -190,41 +180,17 @@ func (b *batch) hasProbe(e *element) bool {
 }
 
 // isProbeFor reports whether the success of a probe says something about the
-// failure of e. A broken receiver may still accept what it ignores. So a probe
-// is a message or an event of the same kind, and has users to notify if e has.
-func (s *sender) isProbeFor(probe, e *element) bool {
+// failure of e. A broken receiver may still accept what it ignores: other kinds
+// of events, a message without text or without users to notify, or a duplicate.
+func (b *batch) isProbeFor(probe, e *element) bool {
 	if probe.isStub {
-		return probe.Kind == e.Kind && !s.isInGracePeriod(e)
+		return b.mayUseStub(e)
 	}
 
 	isComparable := probe.Kind == e.Kind || probe.Kind == client.MessageSent
+	lacksText := probe.Message.Text == "" && e.Message.Text != ""
+	isDeleted := !probe.Message.DeleteTime.IsZero() && e.Message.DeleteTime.IsZero()
 	lacksUsers := len(probe.notify) == 0 && len(e.notify) > 0
-	return isComparable && !lacksUsers
-}
-
-// newStub returns a probe for the case that there is no later event, or that a
-// user has filled the whole batch with poison.
-func (s *sender) newStub(e *element) *element {
-	stub := proto.CloneOf(e.Proto)
-	stub.Cursor += ".stub" // so that the event itself is not a duplicate of it
-	removeContent(stub.ProtoReflect())
-	head, _ := s.encodeHead(stub) // the event itself could be encoded
-	return &element{Event: e.Event, head: head, tail: []byte(`"notify":[],"probe":true}`), isStub: true}
-}
-
-// removeContent removes what users have written. A text keeps an ordinary size,
-// so that a receiver whose size limit is too low rejects the stub too.
-func removeContent(m protoreflect.Message) {
-	for f, v := range m.Range {
-		switch name := f.Name(); {
-		case name == "text":
-			padding := strings.Repeat(" ", min(len(v.String()), 500))
-			m.Set(f, protoreflect.ValueOfString("(omitted)"+padding))
-		case f.IsList(), f.IsMap(), name == "data", name == "display_name", name == "topic", name == "avatar_uri",
-			name == "reason":
-			m.Clear(f)
-		case f.Message() != nil:
-			removeContent(v.Message())
-		}
-	}
+	isOutdated := probe.Time.Before(e.Time) && !b.floods[floodOf(e)]
+	return isComparable && !lacksText && !isDeleted && !lacksUsers && !isOutdated
 }

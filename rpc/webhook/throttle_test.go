@@ -48,7 +48,8 @@ func TestWebhook_Throttles(t *testing.T) {
 	}{
 		{http.StatusTooManyRequests, "150", 2},
 		{http.StatusBadGateway, "", 15},
-		{http.StatusNotFound, "", 60},
+		{http.StatusNotFound, "", 15},
+		{http.StatusBadRequest, "", 60},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			repair := time.Now().Add(5 * time.Minute)

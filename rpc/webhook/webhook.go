@@ -20,15 +20,16 @@
 // The receiver responds within 15 seconds with one of these statuses:
 //
 //   - 2xx if it has processed the events, also those that it ignores.
-//   - 4xx, such as 422, if it can never process one of the events.
+//   - 422 if it can never process one of the events.
 //   - 5xx or 429 if it cannot process them now.
 //
-// Only an event that always gets 4xx is skipped and logged, and only while the
-// receiver accepts others. So a receiver that rejects everything loses nothing.
-// After any other failure, including a 4xx that is not about an event, such as
-// 401, the events are retried with backoff. Later events wait, and the finding
-// SINK_FAILS names the first waiting event. A failure with Retry-After, whatever
-// its status, lets the events wait for that time, up to an hour.
+// After a failure, the events are retried with backoff. Later events wait, and
+// the finding SINK_FAILS names the first waiting event. A failure with
+// Retry-After lets the events wait for that time, up to an hour.
+//
+// An event that always gets a 4xx is skipped and logged once the receiver
+// accepts a later message. So a receiver that rejects all messages for ten
+// minutes loses none, whatever its status.
 // examples/docs/howto/events.md has the details.
 package webhook
 
@@ -139,6 +140,11 @@ type sender struct {
 	// lastContradiction is when the receiver has last both rejected and accepted
 	// an element, as it does if some of its instances are broken.
 	lastContradiction time.Time
+
+	// firstRejection and lastRejection enclose the latest series of responses
+	// that blame events. lastAcceptedText is when a real message last succeeded.
+	firstRejection, lastRejection time.Time
+	lastAcceptedText              time.Time
 
 	// rejectsAll is true from a search for a probe that has failed until the next
 	// accepted request. Meanwhile, a call makes only a few requests.
@@ -283,8 +289,8 @@ func (s *sender) explainWaiting(err error, events []chat.Event) error {
 	next := "if the receiver fails only for this event, correct the receiver, " +
 		"or let it respond with 422 so that the event is skipped"
 	if errors.Is(err, errRejected) {
-		next = "it is skipped once the receiver accepts other events; if the receiver rejects all, " +
-			"check its URL, its secret and its size limit"
+		next = "it is skipped once the receiver accepts a later message, or a stub after 15 minutes; " +
+			"if the receiver rejects all messages, check its URL, its secret and its size limit, and let it respond with 500"
 	}
 	return fmt.Errorf("%w; the first waiting event is %s; %s", err, s.describeEvent(events[i]), next)
 }
@@ -310,10 +316,15 @@ func isPrivate(e chat.Event) bool {
 
 func (s *sender) markAccepted(elements []*element) {
 	for _, e := range elements {
-		if !e.isStub {
-			p := s.progress[e.Cursor]
-			p.isAccepted = true
-			s.progress[e.Cursor] = p
+		if e.isStub {
+			continue
+		}
+
+		p := s.progress[e.Cursor]
+		p.isAccepted = true
+		s.progress[e.Cursor] = p
+		if e.Message.Text != "" {
+			s.lastAcceptedText = time.Now()
 		}
 	}
 }
@@ -365,7 +376,7 @@ func (s *sender) post(ctx context.Context, elements ...*element) error {
 
 	res, err := s.client.Do(req)
 	s.adaptLimits(elements, time.Since(now), res, err)
-	err = s.checkResponse(ctx, req, res, err)
+	err = s.checkResponse(ctx, elements[0], req, res, err)
 	s.sendTime += time.Since(now)
 	if err != nil {
 		return err
@@ -378,8 +389,8 @@ func (s *sender) post(ctx context.Context, elements ...*element) error {
 }
 
 // checkResponse closes a response, and returns the error for the result of a
-// request. It begins the pause for which a failure asks.
-func (s *sender) checkResponse(ctx context.Context, req *http.Request, res *http.Response, err error) error {
+// request that begins with e. It begins the pause for which a failure asks.
+func (s *sender) checkResponse(ctx context.Context, e *element, req *http.Request, res *http.Response, err error) error {
 	if errors.Is(err, context.DeadlineExceeded) || (ctx.Err() != nil && err != nil) {
 		return fmt.Errorf("%s does not respond", req.URL.Host)
 	} else if err != nil {
@@ -402,7 +413,7 @@ func (s *sender) checkResponse(ctx context.Context, req *http.Request, res *http
 		s.pauseEnd = time.Now().Add(pause)
 		s.pauseErr = fmt.Errorf("%s responds with %s and Retry-After, so requests pause for %v", req.URL.Host, status, pause)
 		return s.pauseErr
-	case blamesEvents(res.StatusCode):
+	case blamesEvents(res.StatusCode) && s.recordRejection(res.StatusCode, e):
 		return fmt.Errorf("%w by %s with %s", errRejected, req.URL.Host, status)
 	default:
 		return fmt.Errorf("%s responds with %s", req.URL.Host, status)
@@ -410,8 +421,8 @@ func (s *sender) checkResponse(ctx context.Context, req *http.Request, res *http
 }
 
 // blamesEvents reports whether a status can be a verdict on the events of a
-// request. Some 4xx are about something else. 403 and 404 can be verdicts: a
-// firewall forbids a text, and a receiver does not find the order of a room.
+// request. Some 4xx are about something else. 403 and 406 can be verdicts of a
+// firewall, and 404 that of a receiver which does not find the order of a room.
 func blamesEvents(status int) bool {
 	const clientClosedRequest = 499 // of nginx and of gateways for gRPC
 

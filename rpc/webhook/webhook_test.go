@@ -54,6 +54,7 @@ type received struct {
 		Message struct{ RoomID, Sender, Text string }
 	}
 	Notify []string
+	Probe  bool
 }
 
 // proxy is a receiver that rejects some requests.
@@ -101,7 +102,8 @@ func (p *proxy) RoundTrip(r *http.Request) (*http.Response, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.sizes = append(p.sizes, len(body))
-	p.messages = append(p.messages, slices.DeleteFunc(request.Events, func(e received) bool { return e.Event.Message.Text == "" })...)
+	isIgnored := func(e received) bool { return e.Probe || e.Event.Message.Text == "" }
+	p.messages = append(p.messages, slices.DeleteFunc(request.Events, isIgnored)...)
 	return w.Result(), nil
 }
 
@@ -130,7 +132,13 @@ func newEvent(sender, text string) chat.Event {
 	cursor := rand.Text()
 	message := &chatpb.Event_Message{Message: &chatpb.Message{Sender: sender, Text: text}}
 	return chat.Event{
-		Event: client.Event{Kind: client.MessageSent, Time: time.Now(), Cursor: cursor, User: sender},
+		Event: client.Event{
+			Kind:    client.MessageSent,
+			Time:    time.Now(),
+			Cursor:  cursor,
+			User:    sender,
+			Message: client.Message{Sender: sender, Text: text},
+		},
 		Proto: &chatpb.Event{Cursor: cursor, Time: timestamppb.Now(), Kind: message},
 	}
 }
@@ -439,77 +447,44 @@ func TestDeliver_PoisonEvents(t *testing.T) {
 	})
 }
 
-// A rejected event blocks others at most for the grace period.
-func TestDeliver_Rejection(t *testing.T) {
-	for _, status := range []int{400, 403, 404, 409, 413, 422} {
-		synctest.Test(t, func(t *testing.T) {
-			p := newProxy(func(body string) int {
-				if strings.Contains(body, "poison") || !strings.Contains(body, "text") {
-					return status
-				}
-				return 0
-			})
-			good := newEvent("alice", "hi")
-			bad := newEvent("eve", "poison")
-			cases := map[string][]chat.Event{
-				"content":    {bad, good},
-				"sender":     {newEvent("poison", "hi"), good},
-				"last event": {bad},
-			}
-			for range 20 {
-				cases["flood"] = append(cases["flood"], newEvent("eve", "poison"))
-			}
-
-			assert.NoError(t, p.sender().deliverAll(t.Context(), cases["content"]), "%d during the grace period", status)
-
-			time.Sleep(gracePeriod + time.Second)
-			for name, events := range cases {
-				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-				if err := p.sender().deliverAll(ctx, events); err != nil {
-					t.Errorf("%s with %d: %v", name, status, err)
-				}
-				cancel()
-			}
-		})
-	}
-}
-
 // An event that is not at fault is either accepted, or fails and is retried.
 func TestDeliver_LosesNothing(t *testing.T) {
-	events := []chat.Event{
-		newEvent("alice", "first"+strings.Repeat("x", 200)),
-		{Proto: &chatpb.Event{Cursor: "other", Time: timestamppb.Now()}},
-		newEvent("alice", strings.Repeat("x", 200)),
-	}
-	events[0].Time = time.Time{} // after a long outage
+	synctest.Test(t, func(t *testing.T) {
+		events := []chat.Event{
+			newEvent("alice", "first"+strings.Repeat("x", 200)),
+			{Proto: &chatpb.Event{Cursor: "other", Time: timestamppb.Now()}},
+			newEvent("alice", strings.Repeat("x", 200)),
+		}
+		events[0].Time = time.Time{} // after a long outage
 
-	check := func(name string, status int, fails func(request int, body string) bool) {
-		for n := range events {
-			requests := 0
-			accepted := false
-			p := newProxy(func(body string) int {
-				requests++
-				if fails(requests, body) {
-					return status
+		check := func(name string, status int, fails func(request int, body string) bool) {
+			for n := range events {
+				requests := 0
+				accepted := false
+				p := newProxy(func(body string) int {
+					requests++
+					if fails(requests, body) {
+						return status
+					}
+					accepted = accepted || strings.Contains(body, "first")
+					return 0
+				})
+				if err := p.sender().deliverAll(t.Context(), events[:n+1]); err == nil && !accepted {
+					t.Errorf("%s with %d: the first of %d events is lost", name, status, n+1)
 				}
-				accepted = accepted || strings.Contains(body, "first")
-				return 0
-			})
-			if err := p.sender().deliverAll(t.Context(), events[:n+1]); err == nil && !accepted {
-				t.Errorf("%s with %d: the first of %d events is lost", name, status, n+1)
 			}
 		}
-	}
 
-	for _, status := range []int{400, 401, 413, 500, reset} {
-		check("tiny size limit", status, func(_ int, body string) bool { return len(body) > 250 })
-		check("only other kinds work", status, func(_ int, body string) bool { return strings.Contains(body, "text") })
-		for n := 1; n < 25; n++ {
-			check("recovery", status, func(i int, _ string) bool { return i <= n })
-			check("one good instance", status, func(i int, _ string) bool { return i%n != 0 })
+		for _, status := range []int{400, 401, 413, 500, reset} {
+			check("tiny size limit", status, func(_ int, body string) bool { return len(body) > 250 })
+			check("only other kinds work", status, func(_ int, body string) bool { return strings.Contains(body, "text") })
+			for n := 1; n < 25; n++ {
+				check("recovery", status, func(i int, _ string) bool { return i <= n })
+				check("one good instance", status, func(i int, _ string) bool { return i%n != 0 })
+			}
 		}
-	}
-	check("rate limit", 429, func(_ int, body string) bool { return strings.Contains(body, "first") })
+		check("rate limit", 429, func(_ int, body string) bool { return strings.Contains(body, "first") })
+	})
 }
 
 // The poison events of a batch share their probes, and a slow receiver still
@@ -556,63 +531,67 @@ func TestDeliver_Flood(t *testing.T) {
 // instances behind a load balancer.
 func TestDeliver_FaultDuringFlood(t *testing.T) {
 	heavy.OrRace(t)
-	var events []chat.Event
-	for _, text := range []string{"poison", "a", "poison", "b", "poison", "c"} {
-		events = append(events, newEvent("eve", text))
-	}
+	synctest.Test(t, func(t *testing.T) {
+		var events []chat.Event
+		for _, text := range []string{"poison", "a", "poison", "b", "poison", "c"} {
+			events = append(events, newEvent("eve", text))
+		}
 
-	check := func(name string, fails func(request int) bool) {
-		requests := 0
-		p := newProxy(func(body string) int {
-			requests++
-			if (requests < 200 && fails(requests)) || strings.Contains(body, "poison") {
-				return http.StatusForbidden
+		check := func(name string, fails func(request int) bool) {
+			requests := 0
+			p := newProxy(func(body string) int {
+				requests++
+				if (requests < 200 && fails(requests)) || strings.Contains(body, "poison") {
+					return http.StatusForbidden
+				}
+				return 0
+			})
+			for s := p.sender(); s.deliverAll(t.Context(), events) != nil; {
+				assert.True(t, requests < 400, "%s: no progress", name)
 			}
-			return 0
-		})
-		for s := p.sender(); s.deliverAll(t.Context(), events) != nil; {
-			assert.True(t, requests < 400, "%s: no progress", name)
+			assert.Equal(t, []string{"a", "b", "c"}, slices.Sorted(slices.Values(p.texts())), name)
 		}
-		assert.Equal(t, []string{"a", "b", "c"}, slices.Sorted(slices.Values(p.texts())), name)
-	}
 
-	random := randomized.Rand(t)
-	for start := range 40 {
-		for _, length := range []int{3, 8, 200} {
-			check(fmt.Sprint("outage ", start, length), func(i int) bool { return start <= i && i < start+length })
+		random := randomized.Rand(t)
+		for start := range 40 {
+			for _, length := range []int{3, 8, 200} {
+				check(fmt.Sprint("outage ", start, length), func(i int) bool { return start <= i && i < start+length })
+			}
+			check("broken instances", func(int) bool { return random.IntN(5) <= start%4 })
 		}
-		check("broken instances", func(int) bool { return random.IntN(5) <= start%4 })
-	}
+	})
 }
 
 // A good event follows poison of the same user, and meets a broken instance ten
 // times in a row, while each probe meets a working one.
 func TestDeliver_UnluckyEventAfterPoison(t *testing.T) {
-	check := func(name string, status int, earlier ...chat.Event) {
-		failures := map[string]int{"earlier": 1, "unlucky": 10}
-		p := newProxy(func(body string) int {
-			if strings.Contains(body, "poison") {
-				return http.StatusForbidden
-			}
-			for text, left := range failures {
-				if left > 0 && strings.Contains(body, text) {
-					failures[text]--
-					return status
+	synctest.Test(t, func(t *testing.T) {
+		check := func(name string, status int, earlier ...chat.Event) {
+			failures := map[string]int{"earlier": 1, "unlucky": 10}
+			p := newProxy(func(body string) int {
+				if strings.Contains(body, "poison") {
+					return http.StatusForbidden
 				}
+				for text, left := range failures {
+					if left > 0 && strings.Contains(body, text) {
+						failures[text]--
+						return status
+					}
+				}
+				return 0
+			})
+
+			s := p.sender()
+			must.Do(s.deliverAll(t.Context(), earlier))
+			must.Do(s.deliverAll(t.Context(), []chat.Event{newEvent("eve", "poison"), newEvent("ann", "hi"), newEvent("eve", "unlucky")}))
+			if !slices.Contains(p.texts(), "unlucky") {
+				t.Errorf("%s: the event is lost", name)
 			}
-			return 0
-		})
-
-		s := p.sender()
-		must.Do(s.deliverAll(t.Context(), earlier))
-		must.Do(s.deliverAll(t.Context(), []chat.Event{newEvent("eve", "poison"), newEvent("ann", "hi"), newEvent("eve", "unlucky")}))
-		if !slices.Contains(p.texts(), "unlucky") {
-			t.Errorf("%s: the event is lost", name)
 		}
-	}
 
-	check("other status", http.StatusNotFound)
-	check("known fault", http.StatusForbidden, newEvent("ann", "earlier"))
+		check("other status", http.StatusBadRequest)
+		check("known fault", http.StatusForbidden, newEvent("ann", "earlier"))
+	})
 }
 
 // A receiver is too slow for a whole batch, and rejects a user's event and also
