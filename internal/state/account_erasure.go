@@ -51,7 +51,7 @@ func (v *View) ErasureRange(account, room uint64) (r ErasureRange, ok bool, err 
 
 	r = ErasureRange{
 		Room:     room,
-		First:    firstSeq(rec),
+		First:    v.firstStoredSeq(room, rec),
 		Last:     rec.LastSeq,
 		NewestMS: max(rec.MessageTimeMs, rec.ImportedTimeMs),
 	}
@@ -87,9 +87,10 @@ func (v *View) MessagesToErase(
 		versions[c] += m.Versions
 	}
 
-	parent := v.parentOf(v.room(room))
+	rec := v.room(room)
+	parent := v.parentOf(rec)
 	var m fsmpb.Message
-	v.scan(messageKey(room, first), messageKey(room, last+1), func(k, value []byte) bool {
+	visit := func(k, value []byte) bool {
 		if !v.decode(k, value, &m) {
 			return false
 		}
@@ -106,7 +107,12 @@ func (v *View) MessagesToErase(
 			add(requester, seq, &m)
 		}
 		return true
-	})
+	}
+
+	if first < rec.GetFirstSeq() {
+		v.scan(keptMessageKey(room, first), keptMessageKey(room, last+1), visit)
+	}
+	v.scan(messageKey(room, first), messageKey(room, last+1), visit)
 	return commands, firstMS, v.err
 }
 

@@ -151,7 +151,13 @@ func (v *View) Revocations() (commands []*CleanRevocation, err error) {
 	return commands, v.err
 }
 
-// HasRevocation reports whether [View.Revocations] contains a command.
-func (v *View) HasRevocation(c *CleanRevocation) (bool, error) {
-	return v.has(revocationKey(c.Room, c.Account)), v.err
+// UnfinishedRevocations returns those of some commands that [View.Revocations]
+// still contains.
+func (v *View) UnfinishedRevocations(commands []*CleanRevocation) (unfinished []*CleanRevocation, err error) {
+	for _, c := range commands {
+		if v.has(revocationKey(c.Room, c.Account)) {
+			unfinished = append(unfinished, c)
+		}
+	}
+	return unfinished, v.err
 }

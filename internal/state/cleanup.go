@@ -103,6 +103,7 @@ func (t *tx) removeMessages(room uint64, rec *fsmpb.Room, below uint64) (mention
 
 	t.batch.state.removals.Add(1)
 	asRange := end-first >= minRange
+	keepsAfter := t.keepsAfter()
 	for seq, m := range t.messageRange(room, first, end) {
 		if len(t.changes) >= maxCleanup { // the messages are in many lists
 			end = seq
@@ -112,13 +113,15 @@ func (t *tx) removeMessages(room uint64, rec *fsmpb.Room, below uint64) (mention
 			return nil, false // t.err has the reason
 		}
 
-		t.charge(messagePayer(m), -messageCharge(m))
 		for _, k := range listKeys(room, seq, m) {
 			t.remove(k)
 		}
 		t.removeReactions(room, rec, seq, m)
-		t.removeVersions(room, seq, m)
-		t.detachFiles(m)
+		if lastSinkEvent(m).After(keepsAfter) {
+			t.keepMessage(room, seq, m)
+		} else {
+			t.discardMessage(room, seq, m)
+		}
 		if !m.Silent {
 			mentions = append(mentions, mentionsOf(m)...)
 		}
@@ -139,6 +142,14 @@ func (t *tx) removeMessages(room uint64, rec *fsmpb.Room, below uint64) (mention
 	rec.FirstSeq = end
 	slices.Sort(mentions)
 	return slices.Compact(mentions), true
+}
+
+// discardMessage refunds a message whose record the caller removes, and removes
+// its versions and files.
+func (t *tx) discardMessage(room, seq uint64, m *fsmpb.Message) {
+	t.charge(messagePayer(m), -messageCharge(m))
+	t.removeVersions(room, seq, m)
+	t.detachFiles(m)
 }
 
 // messageRange yields the result of t.message for each number from first up to,
@@ -261,6 +272,7 @@ func (t *tx) eraseMessages(c *EraseMessages) *Result {
 	for _, seq := range c.Seqs {
 		m := t.loadMessage(c.Room, seq)
 		if m == nil {
+			t.eraseKeptMessage(c.Room, seq, c.Account)
 			continue
 		}
 
@@ -327,9 +339,6 @@ func (t *tx) cleanAccount(c *CleanAccount) *Result {
 
 // DeletedRooms returns deleted rooms that still have data.
 func (v *View) DeletedRooms() ([]uint64, error) { return v.lastNumbers(deletedRoomPrefix()), v.err }
-
-// IsBeingCleaned reports whether [View.DeletedRooms] contains a room.
-func (v *View) IsBeingCleaned(room uint64) (bool, error) { return v.has(deletedRoomKey(room)), v.err }
 
 // ExpiringThreads returns up to limit threads of a room that can have expired
 // messages. Replies are younger than their root message, so these are the

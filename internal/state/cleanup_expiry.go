@@ -28,12 +28,17 @@ func (t *tx) scanExpired(prefix []byte, beforeMS int64, limit int, f func(k []by
 // findExpired reports whether a list has an entry from before a time that is not
 // before a position. It moves the position to that entry.
 func (v *View) findExpired(prefix []byte, beforeMS int64, at *ExpiryPosition) (found bool, err error) {
+	return v.findBefore(prefix, timeBound(prefix, beforeMS), at)
+}
+
+// findBefore is findExpired for the entries whose keys are less than end.
+func (v *View) findBefore(prefix, end []byte, at *ExpiryPosition) (found bool, err error) {
 	lower := prefix
 	if at.key != nil {
 		lower = at.key
 	}
 
-	v.scan(lower, timeBound(prefix, beforeMS), func(k, _ []byte) bool {
+	v.scan(lower, end, func(k, _ []byte) bool {
 		found = true
 		at.key = bytes.Clone(k)
 		return false

@@ -96,11 +96,14 @@ func (t *tx) checkSinkMove(s *Sink, index uint64) *Result {
 	return nil
 }
 
-// trimSinkEvents removes the events that no sink needs. The deleted ranges do
-// not overlap, which would have a quadratic cost.
+// trimSinkEvents removes the events that no sink needs, and some of the messages
+// that were kept for them. The deleted ranges do not overlap, which would have a
+// quadratic cost.
 func (t *tx) trimSinkEvents(*TrimSinkEvents) *Result {
 	all := t.sinks()
-	if from, to := processedRange(all, t.batch.meta.Index-1); to.After(from) {
+	from, to := processedRange(all, t.batch.meta.Index-1)
+	t.releaseMessages(to) // below level 4, there are none
+	if to.After(from) {
 		t.removeRange(sinkEventsAfter(from), sinkEventsAfter(to))
 		all.TrimmedIndex = to.Index
 		all.TrimmedNumber = to.Number

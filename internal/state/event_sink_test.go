@@ -63,6 +63,9 @@ func (x testIndex) update(e SinkEvent) {
 		x[[2]uint64{o.Room, o.Seq}] = indexedMessage{o.Sender, o.Text}
 	case ChangedMessage:
 		x[[2]uint64{o.Room, o.Seq}] = indexedMessage{o.Sender, o.Text}
+		if o.DeleteTimeMS != 0 && (e.CurrentRoom.DeleteTimeMS != 0 || o.Seq < e.CurrentRoom.FirstSeq) {
+			delete(x, [2]uint64{o.Room, o.Seq}) // an erasure can follow the room's last event
+		}
 	case Room:
 		maps.DeleteFunc(x, func(k [2]uint64, _ indexedMessage) bool {
 			return k[0] == o.ID && (o.DeleteTimeMS != 0 || k[1] < o.FirstSeq)

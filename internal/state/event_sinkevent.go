@@ -1,6 +1,7 @@
 package state
 
 import (
+	"cmp"
 	"slices"
 
 	"example.com/chat/internal/base/cursor"
@@ -141,6 +142,8 @@ func (v *View) newRoomLoader() func(id uint64) *Room {
 		if _, ok := rooms[id]; !ok {
 			if rec := v.room(id); rec != nil {
 				rooms[id] = new(newRoom(id, rec, v.details(id)))
+				// The cleanup marks the threads of a deleted room only later.
+				rooms[id].DeleteTimeMS = cmp.Or(rec.DeleteTimeMs, v.parentOf(rec).GetDeleteTimeMs())
 			}
 		}
 		return rooms[id]
@@ -192,17 +195,7 @@ func (v *View) loadObject(e *SinkEvent, ref *fsmpb.SinkEvent, room func(id uint6
 	ok = true
 	switch e.Kind {
 	case MessageSent, MessageChanged:
-		rec := v.message(e.Room, ref.Object)
-		parent := room(e.CurrentRoom.Parent)
-		if rec == nil || e.CurrentRoom.DeleteTimeMS != 0 || (parent != nil && parent.DeleteTimeMS != 0) {
-			return false
-		}
-		m := newMessage(e.Room, ref.Object, rec, v.accountName)
-		e.Seq = m.Seq
-		e.Object = m
-		if e.Kind == MessageChanged {
-			e.Object = ChangedMessage{Message: m}
-		}
+		return v.loadSinkMessage(e, ref.Object)
 	case MemberChanged:
 		rec := v.room(e.Room)
 		if rec == nil {
@@ -223,6 +216,42 @@ func (v *View) loadObject(e *SinkEvent, ref *fsmpb.SinkEvent, room func(id uint6
 		return v.loadPrivateObject(e, ref)
 	}
 	return ok
+}
+
+// loadSinkMessage is loadObject for the events of a message, which may have
+// expired or be in a deleted room.
+func (v *View) loadSinkMessage(e *SinkEvent, seq uint64) (ok bool) {
+	var m Message
+	switch rec := v.messageForSinks(e.Room, seq); {
+	case rec == nil && e.effect.GetDeletes(): // the cleanup does not wait for a later erasure
+		m = Message{Room: e.Room, Seq: seq, DeleteTimeMS: e.TimeMS}
+	case rec == nil:
+		return false
+	case rec.DeleteTimeMs == 0 && e.Kind == MessageChanged && e.effect == nil && v.followsDeletion(e):
+		// An erasure has removed a reaction or a reply. A sink that has deleted
+		// its copy of the room must not get the text again.
+		return false
+	default:
+		m = newMessage(e.Room, seq, rec, v.accountName)
+	}
+
+	e.Seq = seq
+	e.Object = m
+	if e.Kind == MessageChanged {
+		e.Object = ChangedMessage{Message: m}
+	}
+	return true
+}
+
+// followsDeletion reports whether the room of an event was deleted before that
+// event. If it cannot tell within one millisecond, it returns true.
+func (v *View) followsDeletion(e *SinkEvent) bool {
+	room := cmp.Or(e.CurrentRoom.Parent, e.Room)
+	if deletedMS := v.room(room).GetDeleteTimeMs(); deletedMS == 0 || e.TimeMS < deletedMS {
+		return false
+	}
+	details := v.details(room)
+	return !cursor.At(details.ChangeIndex, details.ChangeNumber).After(e.Position)
 }
 
 // loadPrivateObject is loadObject for the events that belong to one account.

@@ -97,16 +97,21 @@ func (v *View) fileAccess(account uint64, id string, f *fsmpb.File, nowMS int64)
 // [Host] reads a file that is left in the versions of the message.
 //
 // The messages of an erased account and expired messages stay until the cleanup
-// reaches them. Their files do not wait for that.
+// reaches them. Their files do not wait for that, except that Host reads those
+// of a message which a sink has yet to receive.
 func (v *View) readsFileOfMessage(account uint64, id string, f *fsmpb.File, nowMS int64) (ok bool) {
 	parent := v.parentOf(v.room(f.Room))
-	message := v.message(f.Room, f.Seq)
+	message := v.messageForSinks(f.Room, f.Seq)
 	if message == nil || v.has(erasedAccountKey(f.Account)) ||
 		v.has(erasedAccountKey(v.erasedWith(parent, message))) {
 		return false
 	}
 	if f.InVersion && account != Host && !slices.Contains(filesOf(message.Attachments), id) {
 		return false
+	}
+
+	if account == Host && lastSinkEvent(message).After(v.processedPosition(v.meta.Index)) {
+		return true
 	}
 
 	if account == f.Account {

@@ -488,12 +488,19 @@ func (t *tx) deleteMessage(m *openedMessage) {
 	t.detachFiles(m.Message)
 
 	before := m.Message
-	m.Message = &fsmpb.Message{
+	m.Message = withoutContent(before, t.batch.meta.TimeMs)
+	t.recordMessage(m, nil)
+	t.addDeletionEffect(before)
+}
+
+// withoutContent returns what remains of a message after its deletion.
+func withoutContent(m *fsmpb.Message, deleteTimeMS int64) *fsmpb.Message {
+	return &fsmpb.Message{
 		Index:             m.Index,
 		Number:            m.Number,
 		TimeMs:            m.TimeMs,
 		Sender:            m.Sender,
-		DeleteTimeMs:      t.batch.meta.TimeMs,
+		DeleteTimeMs:      deleteTimeMS,
 		ChangeIndex:       m.ChangeIndex,
 		ChangeNumber:      m.ChangeNumber,
 		ImportKey:         m.ImportKey,
@@ -507,9 +514,6 @@ func (t *tx) deleteMessage(m *openedMessage) {
 		Versions:          m.Versions,
 		VersionBytes:      m.VersionBytes,
 	}
-
-	t.recordMessage(m, nil)
-	t.addDeletionEffect(before)
 }
 
 // countReaction adds n, which is 1 or -1, to the number of accounts with a

@@ -187,7 +187,7 @@ func (h *harness) checkFileRecords() {
 
 	r.scan(nil, nil, func(k, v []byte) bool {
 		switch k[0] {
-		case keyMessage:
+		case keyMessage, keyKeptMessage:
 			m := decodeAs[fsmpb.Message](r, k, v)
 			room, seq := parseMessageKey(k)
 			refer(r.filesWithVersions(room, seq, m), "message", room, seq, m.Sender)

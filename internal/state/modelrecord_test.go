@@ -140,7 +140,7 @@ func (h *harness) checkVersionRecords() {
 			if decodeAs[fsmpb.File](r, k, v).InVersion {
 				marked = append(marked, parseFileKey(k))
 			}
-		case keyMessage:
+		case keyMessage, keyKeptMessage:
 			m := decodeAs[fsmpb.Message](r, k, v)
 			room, seq := parseMessageKey(k)
 			uncounted -= int(m.Versions)

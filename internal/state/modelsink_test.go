@@ -58,7 +58,7 @@ func (m *model) checkSinks(h *harness, v *View) {
 			want = append(want, s.position)
 		}
 		for _, e := range completeMessages(h.events) {
-			if r := m.rooms[e.Room]; s.active && e.After(s.position) && !r.top().deleted && e.Seq >= r.first {
+			if s.active && e.After(s.position) {
 				want = append(want, e.Position)
 			}
 		}

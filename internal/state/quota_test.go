@@ -31,7 +31,7 @@ func (h *harness) checkUsage() {
 		switch rule := chargeRules[k[0]]; {
 		case k[0] == keyUsage:
 			got[parseIDKey(k)] = decodeAs[fsmpb.Usage](r, k, v).RecordBytes
-		case k[0] == keyMessage:
+		case k[0] == keyMessage, k[0] == keyKeptMessage:
 			m := decodeAs[fsmpb.Message](r, k, v)
 			want[messagePayer(m)] += messageCharge(m)
 		case rule.of != nil:

@@ -58,6 +58,7 @@ const (
 	keyFileUsage        = 'U' // files of an account, a pool or the cluster, see file_quota.go
 	keyWords            = 'W' // hashes of the words of messages; derived data, see message_words.go
 	keyVersion          = 'V' // content that an edit or a deletion has replaced
+	keyKeptMessage      = 'X' // removed message that a sink has not reached, see event_sinkkept.go
 )
 
 // recordKind describes one kind of record.
@@ -179,6 +180,13 @@ var recordKinds = [256]recordKind{
 		key:      "room, message number, version number",
 		keySize:  24,
 		value:    new(fsmpb.Version),
+		uncached: true,
+	},
+	keyKeptMessage: {
+		name:     "KeptMessage",
+		key:      "room, message number",
+		keySize:  16,
+		value:    new(fsmpb.Message),
 		uncached: true,
 	},
 }

@@ -122,6 +122,10 @@ func messageKey(room, seq uint64) []byte          { return key(keyMessage, room,
 func messagePrefix(room uint64) []byte            { return key(keyMessage, room) }
 func parseMessageKey(k []byte) (room, seq uint64) { return keyNumber(k, 0), lastNumber(k) }
 
+// parseMessageKey also accepts a keptMessageKey.
+func keptMessageKey(room, seq uint64) []byte { return key(keyKeptMessage, room, seq) }
+func keptMessagePrefix(room uint64) []byte   { return key(keyKeptMessage, room) }
+
 func versionKey(room, seq uint64, number uint32) []byte {
 	return key(keyVersion, room, seq, uint64(number))
 }
@@ -242,6 +246,7 @@ const (
 	listAppeared       = 27 // members who have appeared in a room; see room_audience.go
 	listLegalHolds     = 28 // rooms on a legal hold
 	listEdited         = 29 // rooms with a version of another sender's message that names an account as its editor
+	listKeptUntil      = 30 // kept messages, by the position of their last event
 )
 
 func allListsPrefix(owner uint64) []byte         { return key(keyList, owner) }
@@ -356,6 +361,18 @@ func retentionPrefix() []byte         { return key(keyList, 0, listRetention) }
 
 func legalHoldKey(room uint64) []byte { return key(keyList, 0, listLegalHolds, room) }
 func legalHoldPrefix() []byte         { return key(keyList, 0, listLegalHolds) }
+
+func keptUntilKey(p Position, room, seq uint64) []byte {
+	return key(keyList, 0, listKeptUntil, p.Index, uint64(p.Number), room, seq)
+}
+
+// keptUntilBound returns the exclusive upper bound of the entries up to a position.
+func keptUntilBound(p Position) []byte {
+	return key(keyList, 0, listKeptUntil, p.Index, uint64(p.Number)+1)
+}
+
+func keptUntilPrefix() []byte                       { return key(keyList, 0, listKeptUntil) }
+func parseKeptUntilKey(k []byte) (room, seq uint64) { return keyNumber(k, 4), lastNumber(k) }
 
 func guestKey(loginMS int64, account uint64) []byte {
 	return key(keyList, 0, listGuests, uint64(loginMS), account)

@@ -92,6 +92,9 @@ func (c *Cleanup) runPass(ctx context.Context, progress *cleanupProgress) error 
 	if err := c.cleanRooms(ctx); err != nil {
 		return err
 	}
+	if err := c.releaseKeptMessages(ctx); err != nil {
+		return err
+	}
 	if err := c.cleanReactions(ctx); err != nil {
 		return err
 	}
@@ -124,35 +127,32 @@ func (c *Cleanup) runPass(ctx context.Context, progress *cleanupProgress) error 
 // for one cleanupTurn.
 func (c *Cleanup) finishRevocations(ctx context.Context) error {
 	step := func(command *state.CleanRevocation) error { return c.propose(ctx, command) }
-	return serveList(c, (*state.View).Revocations, (*state.View).HasRevocation, step)
+	return serveList(c, (*state.View).Revocations, (*state.View).UnfinishedRevocations, step)
 }
 
 // serveList calls step for the entries of a list until none is left, for one
 // cleanupTurn. The entries are served round-robin, so that a large room does not
-// delay the others.
+// delay the others. selectDue returns those of some entries that need a step now.
 //
 // A read of the list passes the deleted keys of all finished entries. So the list
 // is read again only when the known entries are finished.
 func serveList[T any](
-	c *Cleanup, list func(*state.View) ([]T, error), isListed func(*state.View, T) (bool, error), step func(T) error,
+	c *Cleanup, list func(*state.View) ([]T, error), selectDue func(*state.View, []T) ([]T, error), step func(T) error,
 ) (err error) {
 	var entries []T
-	readUnfinished := func(v *state.View) (unfinished []T, _ error) {
-		for _, entry := range entries {
-			if ok, err := isListed(v, entry); err != nil {
-				return nil, err
-			} else if ok {
-				unfinished = append(unfinished, entry)
-			}
+	readDue := func(v *state.View) ([]T, error) {
+		if due, err := selectDue(v, entries); err != nil || len(due) > 0 {
+			return due, err
 		}
-		if len(unfinished) == 0 {
-			return list(v)
+		all, err := list(v)
+		if err != nil {
+			return nil, err
 		}
-		return unfinished, nil
+		return selectDue(v, all)
 	}
 
 	for end := time.Now().Add(cleanupTurn); time.Now().Before(end); {
-		if entries, err = readState(c, readUnfinished); err != nil || len(entries) == 0 {
+		if entries, err = readState(c, readDue); err != nil || len(entries) == 0 {
 			return err
 		}
 		for _, entry := range entries {
@@ -191,10 +191,11 @@ func (c *Cleanup) removeDeletedData(ctx context.Context, e *eraser) error {
 	return c.cleanReactions(ctx)
 }
 
-// cleanRooms removes the data of deleted rooms for one cleanupTurn.
+// cleanRooms removes the data of deleted rooms for one cleanupTurn. It leaves what
+// a sink has yet to receive.
 func (c *Cleanup) cleanRooms(ctx context.Context) error {
 	step := func(room uint64) error { return c.propose(ctx, &state.CleanRoom{Room: room}) }
-	return serveList(c, (*state.View).DeletedRooms, (*state.View).IsBeingCleaned, step)
+	return serveList(c, (*state.View).DeletedRooms, (*state.View).RoomsToClean, step)
 }
 
 // cleanReactions removes reactions from the records of accounts, if a message

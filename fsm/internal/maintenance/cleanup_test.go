@@ -59,11 +59,16 @@ func newEmptyLeader(t testing.TB) (*fakeLeader, *Cleanup) {
 
 func newFakeLeader(t testing.TB) (*fakeLeader, *Cleanup) {
 	l, c := newEmptyLeader(t)
+	l.addOwner()
+	return l, c
+}
+
+// addOwner adds the account and its room.
+func (l *fakeLeader) addOwner() {
 	account := l.mustApply(&state.RegisterAccount{Name: "alice", PasswordHash: "h"}).Account
 	session := l.mustApply(&state.CreateSession{Account: account, TokenHash: make([]byte, 32), PasswordVersion: 1})
 	l.actor = state.Actor{Account: account, Session: session.Session}
 	l.room = l.mustApply(&state.CreateRoom{Name: "room"}).Room
-	return l, c
 }
 
 func (l *fakeLeader) View() (*state.View, error) {
@@ -183,7 +188,7 @@ func TestServeList(t *testing.T) {
 		return rooms, err
 	}
 	deleteLate := sync.OnceFunc(func() { l.mustApply(&state.DeleteRoom{Room: late}) })
-	assert.NoError(t, serveList(c, list, (*state.View).IsBeingCleaned, func(room uint64) error {
+	assert.NoError(t, serveList(c, list, (*state.View).RoomsToClean, func(room uint64) error {
 		deleteLate()
 		return c.propose(t.Context(), &state.CleanRoom{Room: room})
 	}))

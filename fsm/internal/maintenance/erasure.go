@@ -245,7 +245,8 @@ func (e *eraser) findCommands(v *state.View, a *erasure) error {
 		}
 		examined++
 
-		if firstMS := e.pages[p].firstMS; p.first > r.First && firstMS >= r.OldestMS {
+		// The messages that are kept for sinks can have empty pages between them.
+		if firstMS := cmp.Or(e.pages[p].firstMS, r.NewestMS); p.first > r.First && firstMS >= r.OldestMS {
 			r.Last = p.first - 1
 			r.NewestMS = firstMS
 			heap.Push(&a.ranges, r)

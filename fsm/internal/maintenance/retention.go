@@ -95,25 +95,32 @@ func (c *Cleanup) abandonExpiredUploads(ctx context.Context, now time.Time) (err
 // [state.InvitationLifetime].
 func (c *Cleanup) removeExpiredInvitations(ctx context.Context, now time.Time) error {
 	before := now.Add(-state.InvitationLifetime).UnixMilli()
-	return c.expireList(ctx, (*state.View).HasInvitationsBefore, before, &state.ExpireInvitations{BeforeMs: before})
+	hasEntries := func(v *state.View, at *state.ExpiryPosition) (bool, error) { return v.HasInvitationsBefore(before, at) }
+	return c.expireList(ctx, hasEntries, &state.ExpireInvitations{BeforeMs: before})
 }
 
 // releaseExpiredNames releases the names of the accounts that were deleted
 // more than [state.NameHold] ago.
 func (c *Cleanup) releaseExpiredNames(ctx context.Context, now time.Time) error {
 	before := now.Add(-state.NameHold).UnixMilli()
-	return c.expireList(ctx, (*state.View).HoldsNames, before, &state.ExpireNames{BeforeMs: before})
+	hasEntries := func(v *state.View, at *state.ExpiryPosition) (bool, error) { return v.HoldsNames(before, at) }
+	return c.expireList(ctx, hasEntries, &state.ExpireNames{BeforeMs: before})
 }
 
-// expireList repeats a command while a list has entries from before a time, for
-// one cleanupTurn.
+// releaseKeptMessages removes the messages that were kept for sinks, and that all
+// sinks have now received or skipped.
+func (c *Cleanup) releaseKeptMessages(ctx context.Context) error {
+	return c.expireList(ctx, (*state.View).HasReleasedMessages, &state.TrimSinkEvents{})
+}
+
+// expireList repeats a command while a list has expired entries, for one
+// cleanupTurn.
 func (c *Cleanup) expireList(
-	ctx context.Context, hasEntries func(*state.View, int64, *state.ExpiryPosition) (bool, error),
-	beforeMS int64, command proto.Message,
+	ctx context.Context, hasEntries func(*state.View, *state.ExpiryPosition) (bool, error), command proto.Message,
 ) error {
 	var at state.ExpiryPosition
 	for end := time.Now().Add(cleanupTurn); time.Now().Before(end); {
-		found, err := readState(c, func(v *state.View) (bool, error) { return hasEntries(v, beforeMS, &at) })
+		found, err := readState(c, func(v *state.View) (bool, error) { return hasEntries(v, &at) })
 		if err != nil || !found {
 			return err
 		}

@@ -92,7 +92,7 @@ type Runner struct {
 
 	// backlogs are the backlogs that the last cleanup has found. The pointer is
 	// nil if this node was not the leader then.
-	backlogs atomic.Pointer[[]state.SinkBacklog]
+	backlogs atomic.Pointer[[]backlog]
 
 	ctx        context.Context // of calls in progress
 	cancel     context.CancelFunc
@@ -195,9 +195,9 @@ func (r *Runner) removeOldEvents() error {
 	if err != nil {
 		return err
 	}
-	backlogs, err := readState(r, func(v *state.View) ([]state.SinkBacklog, error) {
+	backlogs, err := readState(r, func(v *state.View) ([]backlog, error) {
 		v.StopWhen(r.running.Err)
-		return v.SinkBacklogs(now.UnixMilli())
+		return readBacklogs(v, now)
 	})
 	if err != nil {
 		return err
@@ -237,24 +237,28 @@ func (r *Runner) Findings() (findings []cluster.Finding) {
 		return nil
 	}
 
+	var backlogs []backlog
+	if p := r.backlogs.Load(); p != nil {
+		backlogs = *p
+	}
+
 	id := r.options.NodeID
 	for _, w := range r.workers {
 		if err := w.failure.Load(); err != nil {
 			findings = append(findings, finding.Warning(cluster.SinkFails, id,
-				fmt.Sprintf("sink %q fails on %s: %v", w.Name, id, *err),
+				fmt.Sprintf("sink %q fails on %s: %v%s", w.Name, id, *err, describeRemovals(backlogs, w.Name)),
 				fmt.Sprintf("correct the cause; the sink misses events that have waited for %v", w.MaxLag)))
 		}
 	}
 
-	if backlogs := r.backlogs.Load(); backlogs != nil {
-		for _, b := range *backlogs {
-			if r.findWorker(b.Name) == nil {
-				end := time.UnixMilli(b.OldestTimeMS + b.MaxLagMS).UTC().Format(time.RFC3339)
-				findings = append(findings, finding.Warning(cluster.SinkMissing, id,
-					fmt.Sprintf("events are waiting for sink %q, which the leader %s does not have", b.Name, id),
-					fmt.Sprintf("start all nodes with this sink; "+
-						"if it was removed on purpose, wait until its events are dropped at %s", end)))
-			}
+	for _, b := range backlogs {
+		if r.findWorker(b.Name) == nil {
+			end := time.UnixMilli(b.OldestTimeMS + b.MaxLagMS).UTC().Format(time.RFC3339)
+			findings = append(findings, finding.Warning(cluster.SinkMissing, id,
+				fmt.Sprintf("events are waiting for sink %q, which the leader %s does not have%s",
+					b.Name, id, describeRemovals(backlogs, b.Name)),
+				fmt.Sprintf("start all nodes with this sink; "+
+					"if it was removed on purpose, wait until its events are dropped at %s", end)))
 		}
 	}
 	return findings
