@@ -59,7 +59,12 @@ func (m *Membership) raiseLevel(ctx context.Context, level uint32, cause ...zap.
 	if err := m.checkSupport(level, servers, m.probeLevels(ctx, servers)); err != nil {
 		return err
 	}
+	return m.commitLevel(ctx, level, version, cause...)
+}
 
+// commitLevel raises the feature level, unless raft's configuration has changed
+// since the version whose servers the caller has checked.
+func (m *Membership) commitLevel(ctx context.Context, level uint32, version uint64, cause ...zap.Field) error {
 	_, newest, err := m.lockConfig(ctx) // keeps servers with a lower level out
 	if err != nil {
 		return err

@@ -165,6 +165,7 @@ func NewServer(o Options) *Server {
 		IsElecting:     reporter.IsElecting,
 		ReachesQuorum:  reporter.ReachesQuorum,
 		Freshness:      reporter.Freshness,
+		CheckMinLevel:  o.Membership.CheckMinLevel,
 		CompleteSince:  m.IsCompleteSince,
 		Status:         reporter.ClientStatus,
 		Logger:         o.Logger,

@@ -90,7 +90,7 @@ func (r *Replica) raiseLevelFor(ctx context.Context, c *state.Command, level uin
 		return err
 	}
 
-	if err := r.requestLevel(ctx, level); err != nil {
+	if err := r.RequestLevel(ctx, level); err != nil {
 		return err
 	}
 	if c.Kind != fsmpb.Kind_KIND_RAISE_LEVEL { // otherwise the follower logs its command
@@ -112,9 +112,12 @@ func (r *Replica) dryRun(c *state.Command, level uint32) error {
 	return v.DryRun(c, level, r.Now().UnixMilli())
 }
 
-// requestLevel has the leader raise the level if all servers support it, and
+// RequestLevel has the leader raise the level if all servers support it, and
 // waits until this node has applied the new level.
-func (r *Replica) requestLevel(ctx context.Context, level uint32) error {
+func (r *Replica) RequestLevel(ctx context.Context, level uint32) error {
+	ctx, cancel := context.WithTimeout(ctx, ProposeTimeout)
+	defer cancel()
+
 	if r.Leading() {
 		return r.subscribers.raiseLevel(ctx, level)
 	}

@@ -38,7 +38,8 @@ func adminCallerFromContext(ctx context.Context) adminCaller {
 func (s *Service) RegisterAdmin(r grpc.ServiceRegistrar) {
 	adminpb.RegisterAdminServiceServer(s.ForOperators(r), adminService{Service: s})
 	if len(s.options.HostKeys) > 0 {
-		w := wrappingRegistrar{registrar: r, service: s, admit: s.requireHostKey, authorize: s.authorizeHostKey}
+		w := s.newRegistrar(r, s.authorizeHostKey)
+		w.admit = s.requireHostKey
 		adminpb.RegisterHostServiceServer(w, hostService{Service: s})
 	}
 }
@@ -46,7 +47,7 @@ func (s *Service) RegisterAdmin(r grpc.ServiceRegistrar) {
 // ForOperators wraps r. The services that are registered on the result accept
 // only host keys, and users whose accounts have the rights of an operator.
 func (s *Service) ForOperators(r grpc.ServiceRegistrar) grpc.ServiceRegistrar {
-	return wrappingRegistrar{registrar: r, service: s, authorize: s.authorizeOperator}
+	return s.newRegistrar(r, s.authorizeOperator)
 }
 
 // RegisterTrustedAdmin registers AdminService and HostService of
@@ -60,7 +61,7 @@ func (s *Service) RegisterTrustedAdmin(r grpc.ServiceRegistrar, identify func(co
 		return context.WithValue(ctx, adminCallerKey{}, c), s.waitLinearizable(ctx)
 	}
 
-	w := wrappingRegistrar{registrar: r, service: s, authorize: authorize}
+	w := s.newRegistrar(r, authorize)
 	adminpb.RegisterAdminServiceServer(w, adminService{Service: s})
 	adminpb.RegisterHostServiceServer(w, hostService{Service: s})
 }

@@ -136,6 +136,10 @@ type Options struct {
 	// must not block. If it is nil, the node counts as CaughtUp.
 	Freshness func() Freshness
 
+	// CheckMinLevel returns an error while the state's feature level is too low to
+	// serve clients. It must not block, and may be nil.
+	CheckMinLevel func() error
+
 	// CompleteSince reports whether the node knows that no restore has lost a
 	// change since a time. It must not block, and may be nil.
 	CompleteSince func(timeMS int64) bool
@@ -240,6 +244,9 @@ func New(o Options) *Service {
 	if o.Stall == nil {
 		o.Stall = func() error { return nil }
 	}
+	if o.CheckMinLevel == nil {
+		o.CheckMinLevel = func() error { return nil }
+	}
 	if o.Freshness == nil {
 		o.Freshness = func() Freshness { return CaughtUp }
 	}
@@ -274,7 +281,7 @@ func New(o Options) *Service {
 // [guard.ReceiveRequest], whose ProtoReflect().Interface() has the generated
 // type. No interceptor sees a secret; see interceptWithoutSecrets.
 func (s *Service) Register(r grpc.ServiceRegistrar) {
-	w := wrappingRegistrar{registrar: r, service: s, authorize: s.admitCall}
+	w := s.newRegistrar(r, s.admitCall)
 	chatpb.RegisterAccountServiceServer(w, accountService{Service: s})
 	chatpb.RegisterRoomServiceServer(w, roomService{Service: s})
 	chatpb.RegisterMessageServiceServer(w, messageService{Service: s})

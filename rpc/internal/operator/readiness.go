@@ -101,7 +101,7 @@ func (r *Reporter) CheckInCluster() error {
 	case !o.Machine.Replica.Formed():
 		return errors.New("waiting for the first log entry of the cluster")
 	default:
-		return r.CheckStall()
+		return cmp.Or(r.CheckStall(), o.Membership.CheckMinLevel())
 	}
 }
 
