@@ -95,32 +95,39 @@ func TestDevice_Drafts(t *testing.T) {
 	tab.leaks("secret", "false")
 }
 
-// TestDevice_Level2: without storage keys, the texts and files are plain, as the
-// previous release has stored them. The next user does not get the files. With a
-// key, the page encrypts what it finds, and sends the message once.
-func TestDevice_Level2(t *testing.T) {
+// TestDevice_PlainDrafts: releases up to feature level 2 have stored plain texts
+// and files. The page encrypts what it finds, and sends the message once. The next
+// user does not get the files.
+func TestDevice_PlainDrafts(t *testing.T) {
 	pages.enter(t)
 	ann, ben, room := newPair(t)
 	to := client.ToRoom(room.ID)
 	o := pageOptions{profile: newProfile(t)}
-	keyless := o
-	keyless.script = `
-	  Object.defineProperty(ui.session, "client", {
-	    get: () => globalThis.own,
-	    set(client) {
-	      const { getOwnAccount } = client.accounts;
-	      client.accounts.getOwnAccount = async (...args) => ({ ...await getOwnAccount(...args), storageKey: new Uint8Array() });
-	      globalThis.own = client;
-	    },
-	  })`
 
-	tab := ann.openRoom(room, keyless)
-	tab.leaveSecrets()
-	tab.leaks("secret content", "true")
-	tab.waitFor(`localStorage[%q].includes("secret draft")`, fmt.Sprintf("chat %s draft %s", ann.name, room.ID))
-	tab.navigate("about:blank")
+	// The texts come from another browser, and are stored without a session.
+	leavePlainSecrets := func() {
+		source := ann.openRoom(room, pageOptions{profile: newProfile(t)})
+		source.leaveSecrets()
+		source.waitFor(storedTexts + `.includes("secret draft")`)
+		texts := eval[string](t, source,
+			`JSON.stringify(ui.session.storage.keys().map((key) => [key, ui.session.storage.getItem(key)]))`)
+		source.navigate("about:blank")
 
-	tab = ann.openRoom(room, o)
+		blank := ann.site.open("", o)
+		blank.run(`const [user, texts] = [%q, %s];
+		  for (const [name, text] of JSON.parse(texts)) localStorage["chat " + user + " " + name] = text;
+		  const request = indexedDB.open("chat files " + user);
+		  request.onupgradeneeded = () => request.result.createObjectStore("files");
+		  await new Promise((resolve) => (request.onsuccess = resolve));
+		  request.result.transaction("files", "readwrite").objectStore("files")
+		    .put(new File(["secret content"], "secret.txt"), texts.match(/chat-local:[\d-]+/)[0]);
+		  request.result.close()`, ann.name, quote(texts))
+		blank.leaks("secret content", "true")
+		blank.navigate("about:blank")
+	}
+
+	leavePlainSecrets()
+	tab := ann.openRoom(room, o)
 	tab.hasTyped("secret draft")
 	tab.leaks("secret", "false")
 	tab.storesFiles(1)
@@ -133,9 +140,7 @@ func TestDevice_Level2(t *testing.T) {
 	tab.storesFiles(0)
 	tab.navigate("about:blank")
 
-	tab = ann.openRoom(room, keyless)
-	tab.leaveSecrets()
-	tab.navigate("about:blank")
+	leavePlainSecrets()
 	tab = ben.openRoom(room, o)
 	tab.storesFiles(0)
 	tab.leaks("secret.txt", "false")

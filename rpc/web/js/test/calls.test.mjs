@@ -120,7 +120,6 @@ test("a failure of GetOwnAccount does not mean that there is no storage key", as
   const storageKey = Uint8Array.of(1, 2, 3);
   const cases = [
     ["a key", () => respond(encode(GetOwnAccountResponseSchema, { storageKey })), [storageKey]],
-    ["level 2", working.GetOwnAccount, [new Uint8Array()]],
     ["the Authorizer's Reject", () => reject("NOT_ALLOWED"), [undefined]],
     ["the Authorizer's status", () => reject("HOST_REJECTED"), [undefined]],
     ["a proxy", () => new Response("", { status: 403 }), []],

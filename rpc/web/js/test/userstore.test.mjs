@@ -1,8 +1,7 @@
 import assert from "node:assert/strict";
 import { beforeEach, test } from "node:test";
 import { decryptBlob, encryptBlob } from "../ui/core/cipher.ts";
-import { FileDatabase } from "../ui/core/filedatabase.ts";
-import { removeAbandonedTexts, removeOldPlainTexts, removeTexts } from "../ui/core/texts.ts";
+import { plainTexts, removeAbandonedTexts, removeOldPlainTexts, removeTexts } from "../ui/core/texts.ts";
 import { UserData } from "../ui/core/userdata.ts";
 import { UserStore } from "../ui/core/userstore.ts";
 
@@ -55,7 +54,7 @@ test("only the key reveals a text and its name", () => {
 });
 
 test("a store without its key neither reads nor writes", () => {
-  open().setItem("draft a", "plain");
+  plainTexts("ann").setItem("draft a", "plain");
   const store = new UserStore("ann", new AbortController().signal);
   store.setItem("draft a", "early");
   store.removeItem("draft a");
@@ -68,8 +67,8 @@ test("plain texts are taken over, wherever the storage fills up or the tab is ki
       writesLeft = Infinity;
       removeTexts("");
       open(key).setItem("outbox", `[{"id":"a"}]`);
-      open().setItem("outbox", `[{"id":"b"}]`);
-      open().setItem("draft a", `{"time":1}`);
+      plainTexts("ann").setItem("outbox", `[{"id":"b"}]`);
+      plainTexts("ann").setItem("draft a", `{"time":1}`);
       const want = { outbox: `[{"id":"a"},{"id":"b"}]`, "draft a": `{"time":1}` };
 
       writesLeft = writes;
@@ -86,10 +85,17 @@ test("plain texts are taken over, wherever the storage fills up or the tab is ki
 test("the texts follow a key that a restore has changed", () => {
   const store = open(key);
   store.setItem("draft a", "text");
-  for (const next of [otherKey, undefined]) {
-    store.unlock(next);
-    assert.deepEqual([readAll(open(next)), Object.keys(localStorage).length], [{ "draft a": "text" }, 1]);
-  }
+  store.unlock(otherKey);
+  assert.deepEqual([readAll(open(otherKey)), Object.keys(localStorage).length], [{ "draft a": "text" }, 1]);
+});
+
+test("a store that is denied its key writes nothing, and reads plain texts until they change", () => {
+  for (const name of ["draft a", "draft b"]) plainTexts("ann").setItem(name, "old");
+  const store = open();
+  assert.deepEqual(readAll(store), { "draft a": "old", "draft b": "old" });
+
+  for (const name of ["draft b", "draft c"]) store.setItem(name, "secret");
+  assert.deepEqual({ ...localStorage }, { "chat ann draft a": "old" });
 });
 
 test("a corrupt text counts as missing", () => {
@@ -137,7 +143,7 @@ test("the plain texts of other users are removed after 30 days", (t) => {
   const kept = { "draft a": entry(30), "mixed outbox": [entry(31), entry(1)], journal: { changes: [entry(1)] } };
   const old = { "draft b": entry(31), outbox: [entry(31)], "old journal": { changes: [entry(31)] } };
   for (const [name, value] of Object.entries({ ...kept, ...old })) {
-    for (const user of ["ann", "ben"]) open(undefined, undefined, user).setItem(name, JSON.stringify(value));
+    for (const user of ["ann", "ben"]) plainTexts(user).setItem(name, JSON.stringify(value));
   }
 
   removeOldPlainTexts("ben");
@@ -152,28 +158,4 @@ test("a file of any size returns whole, and only with its secret", async () => {
     assert.equal(await (await decryptBlob(key, encrypted)).text(), text);
     await assert.rejects(decryptBlob(otherKey, encrypted));
   }
-});
-
-test("a tab without the key keeps the files of the texts that a newer tab has taken over", async (t) => {
-  t.mock.timers.enable({ apis: ["setTimeout"] });
-  globalThis.addEventListener = () => {};
-  t.after(() => delete globalThis.addEventListener);
-  const remove = t.mock.method(FileDatabase.prototype, "remove", async () => {});
-  const { storage, files, unlock } = new UserData("ann", new AbortController().signal);
-  const countRemovals = () => {
-    remove.mock.resetCalls();
-    files.removeUnusedSoon();
-    for (let i = 0; i < 3; i++) t.mock.timers.tick(1000);
-    return remove.mock.calls.flatMap((call) => call.arguments[0]).length;
-  };
-
-  for (const n of [1, 2]) open().setItem(`draft ${n}`, `{"files":[{"uri":"chat-local:${n}"}]}`);
-  unlock();
-  storage.removeItem("draft 1");
-  assert.notEqual(countRemovals(), 0);
-
-  // The old tab writes its journal again as soon as it misses it.
-  open(key);
-  storage.setItem("chat changes ann", `{"changes":[],"ended":[["a",true]]}`);
-  assert.equal(countRemovals(), 0);
 });

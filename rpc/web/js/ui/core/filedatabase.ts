@@ -11,15 +11,14 @@ interface Form {
 
   /** idOf returns the key of a file in the database. */
   idOf(uri: string): string;
-  encode(uri: string, content: Blob): Promise<unknown>;
+  encode?(uri: string, content: Blob): Promise<unknown>;
   decode(uri: string, value: unknown): Promise<Blob>;
 }
 
-/** This form is for a cluster that has no storage keys. */
+/** Only earlier releases have written this form. */
 export const plainForm: Form = {
   prefix: "chat files ",
   idOf: (uri) => uri,
-  encode: async (_, content) => content,
   decode: async (_, value) => value as Blob,
 };
 
@@ -46,31 +45,31 @@ export const encryptedForm: Form = {
 
 /** FileDatabase has the files of a user in one form. No method fails. */
 export class FileDatabase {
-  readonly form: Form;
+  #form: Form;
   #user: string;
   #signal: AbortSignal;
 
   constructor(form: Form, user: string, signal: AbortSignal) {
-    this.form = form;
+    this.#form = form;
     this.#user = user;
     this.#signal = signal;
   }
 
   /** write reports whether the file is stored. */
   async write(uri: string, content: Blob): Promise<boolean> {
-    const value = await this.form.encode(uri, content).catch(() => {});
-    return !!value && !!(await this.#use((store) => set(this.form.idOf(uri), value, store).then(() => true)));
+    const value = await this.#form.encode?.(uri, content).catch(() => {});
+    return !!value && !!(await this.#use((store) => set(this.#form.idOf(uri), value, store).then(() => true)));
   }
 
   /** read returns undefined for a file that is missing or corrupt. */
   async read(uri: string): Promise<Blob | undefined> {
-    const value = await this.#use((store) => get(this.form.idOf(uri), store));
-    return value && this.form.decode(uri, value).catch(() => undefined);
+    const value = await this.#use((store) => get(this.#form.idOf(uri), store));
+    return value && this.#form.decode(uri, value).catch(() => undefined);
   }
 
   /** listIds returns the results of Form.idOf for all files. */
   async listIds(): Promise<string[]> {
-    const exists = (await listOwners(this.form)).includes(this.#user);
+    const exists = (await listOwners(this.#form)).includes(this.#user);
     return (exists && (await this.#use(keys<string>))) || [];
   }
 
@@ -85,7 +84,7 @@ export class FileDatabase {
   async #use<T>(access: (store: UseStore) => Promise<T>): Promise<T | undefined> {
     if (this.#signal.aborted) return; // A logout may have deleted the database.
 
-    const open = createStore(this.form.prefix + this.#user, "files");
+    const open = createStore(this.#form.prefix + this.#user, "files");
     const once: UseStore = (mode, run) =>
       open(mode, (store) => {
         store.transaction.db.close(); // after the transaction

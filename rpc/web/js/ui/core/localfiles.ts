@@ -21,7 +21,7 @@ export const isLocalURI = (uri: string) => uri.startsWith(uriPrefix);
  * The files that this page has added, by their URIs. They outlast a session, so
  * that the next one of the same user needs no IndexedDB.
  */
-const added = new Map<string, { user: string; content: Blob; storedAs?: FileDatabase["form"] }>();
+const added = new Map<string, { user: string; content: Blob; isStored?: boolean }>();
 
 /** If localStorage fails, no text names a file, and only its object has it. */
 const contents = new WeakMap<OutgoingFile, Blob>();
@@ -49,11 +49,6 @@ export class LocalFiles {
 
     for (const [uri, file] of added) if (file.user !== user) added.delete(uri);
     addEventListener("storage", () => this.#followTexts(), { signal });
-  }
-
-  /** The database for new files. */
-  get #database() {
-    return this.#texts.key ? this.#encrypted : this.#plain;
   }
 
   /** unlock is called when the texts have got their key, or another one. */
@@ -94,7 +89,7 @@ export class LocalFiles {
 
   /** isAtRisk reports whether the end of the page would lose a file. */
   isAtRisk({ uri }: OutgoingFile): boolean {
-    return added.has(uri) && !added.get(uri)!.storedAs;
+    return added.has(uri) && !added.get(uri)!.isStored;
   }
 
   /** removeUnusedSoon is called after a text may have changed. It is cheap. */
@@ -127,31 +122,27 @@ export class LocalFiles {
     if (unused.length) this.removeUnusedSoon();
   }
 
-  /**
-   * Whether a tab with a newer key may have taken over the texts, and needs their
-   * files. A tab without a key works on beside it, and writes texts of its own.
-   */
+  /** Whether a tab with a newer key may have taken over the texts, and needs their files. */
   get #mayHaveMoved() {
-    return this.#hasUnreadableTexts && (!this.#texts.key || !this.#texts.keys().length);
+    return this.#hasUnreadableTexts && !this.#texts.keys().length;
   }
 
   get #hasUnreadableTexts() {
     return hasOtherKeys(this.#user, this.#texts.key);
   }
 
-  /** #listNamed returns the URIs in the stored texts, also in those of a tab without the key. */
+  /** #listNamed returns the URIs in the stored texts. */
   #listNamed(): string[] {
-    const all = [this.#texts, plainTexts(this.#user)];
-    return all.flatMap((texts) => texts.keys().flatMap((key) => texts.getItem(key)?.match(uris) ?? []));
+    return this.#texts.keys().flatMap((key) => this.#texts.getItem(key)?.match(uris) ?? []);
   }
 
   async #store(uri: string) {
     const file = added.get(uri)!;
-    const database = this.#database;
     this.#known.add(uri);
-    if (file.storedAs || !(await database.write(uri, file.content))) return;
+    if (file.isStored || !this.#texts.key) return;
+    if (!(await this.#encrypted.write(uri, file.content))) return;
 
-    file.storedAs = database.form;
+    file.isStored = true;
     this.#known.add(uri); // A large file may have become unused meanwhile.
     this.removeUnusedSoon();
   }
@@ -220,11 +211,8 @@ function markFilesLost(user: string) {
   }
 }
 
-/** removePlainFiles leaves the plain files of a user only in the memory of the page. */
-export function removePlainFiles(user: string) {
-  for (const file of added.values()) if (file.user === user && file.storedAs === plainForm) file.storedAs = undefined;
-  deleteDatabase(plainForm, user);
-}
+/** removePlainFiles removes the files that an earlier release has stored for a user. */
+export const removePlainFiles = (user: string) => deleteDatabase(plainForm, user);
 
 /**
  * forgetFiles removes the files of a user, or with "" those of all users. Call

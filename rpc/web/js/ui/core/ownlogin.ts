@@ -2,7 +2,7 @@ import { Client, reason, type Account } from "chat-client";
 import type { Configuration } from "./configuration.ts";
 import { announceReplacement, readLogin, timeToReplacement, writeLogin, type Login } from "./login.ts";
 import { closePushNotifications } from "./push.ts";
-import { removePlainData, rescuePlainData } from "./userdata.ts";
+import { removePlainData } from "./userdata.ts";
 
 /** Session is the part of the class with this name that OwnLogin needs. */
 interface Session {
@@ -98,9 +98,7 @@ export class OwnLogin {
     const wait = timeToReplacement(login);
     if (wait > 0) return this.#hooks.pause(wait);
 
-    const { user } = this.#session;
-    rescuePlainData(user);
-    void closePushNotifications(user);
+    void closePushNotifications(this.#session.user);
     this.token = "";
     writeLogin();
   }

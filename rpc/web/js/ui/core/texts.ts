@@ -3,7 +3,7 @@
 //     chat USER NAME              TEXT
 //     chat USER #KEY HIDDENNAME   DAY CIPHERTEXT
 //
-// The first is for a cluster that has no storage keys. In the second, KEY stands
+// Only earlier releases have written the first. In the second, KEY stands
 // for the key, so texts with different keys do not replace each other, and DAY is
 // that of the last change, counted from 1970.
 import { base64Decode, base64Encode } from "@bufbuild/protobuf/wire";
@@ -94,12 +94,10 @@ export function usersWithTexts(): string[] {
   return [...encoded].flatMap((user) => attempt(() => decodeURIComponent(user)) ?? []);
 }
 
-/** takePlainTexts removes the plain texts of a user, and returns them with their names. */
-export function takePlainTexts(user: string): [string, string][] {
+/** removePlainTexts removes the plain texts of a user. */
+export function removePlainTexts(user: string) {
   const texts = plainTexts(user);
-  const taken = texts.keys().map((name): [string, string] => [name, texts.getItem(name) ?? ""]);
-  for (const [name] of taken) texts.removeItem(name);
-  return taken;
+  for (const name of texts.keys()) texts.removeItem(name);
 }
 
 /** removeTexts removes all texts of a user, or with "" those of all users. */

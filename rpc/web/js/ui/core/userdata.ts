@@ -1,12 +1,9 @@
 // This file decides what happens to a user's drafts, unsent messages and waiting
 // changes when a session begins and ends. Encrypted data waits for the next login.
-// Plain data is from a cluster without storage keys, and stays as briefly as it can.
+// Plain data is from earlier releases, and is encrypted at that login.
 import { forgetFiles, LocalFiles, removePlainFiles } from "./localfiles.ts";
-import { plainTexts, removeAbandonedTexts, removeOldPlainTexts, removeTexts, takePlainTexts } from "./texts.ts";
+import { removeAbandonedTexts, removeOldPlainTexts, removePlainTexts, removeTexts } from "./texts.ts";
 import { UserStore } from "./userstore.ts";
-
-/** The plain texts of a login that has ended without a logout. */
-let rescued: { user: string; texts: [string, string][] } | undefined;
 
 /** The key of the last session. A move ends a session, and can change the key. */
 let last: { user: string; key?: Uint8Array } | undefined;
@@ -19,11 +16,6 @@ export class UserData {
   #signal: AbortSignal;
 
   constructor(user: string, signal: AbortSignal) {
-    const texts = plainTexts(user);
-    for (const [name, text] of rescued?.user === user ? rescued.texts : []) {
-      texts.setItem(name, texts.getItem(name) ?? text);
-    }
-    rescued = undefined;
     if (last?.user !== user) last = undefined;
 
     this.#user = user;
@@ -56,22 +48,10 @@ export function forgetKey() {
   last = undefined;
 }
 
-/**
- * rescuePlainData is for a session of the cluster that has ended. The nodes do not
- * say whether it has expired, or whether its user has ended it because the device
- * is lost. So plain data leaves the storage in both cases, but this tab keeps it
- * in memory for the next login of the same user.
- */
-export function rescuePlainData(user: string) {
-  rescued = { user, texts: takePlainTexts(user) };
-  removePlainFiles(user);
-}
-
 /** removePlainData is for a user whose place another user or no user has taken. */
 export function removePlainData(user: string) {
-  takePlainTexts(user);
+  removePlainTexts(user);
   removePlainFiles(user);
-  rescued = undefined;
   forgetKey();
 }
 
@@ -79,6 +59,5 @@ export function removePlainData(user: string) {
 export function removeAllData(user: string) {
   forgetFiles(user);
   removeTexts(user);
-  rescued = undefined;
   forgetKey();
 }

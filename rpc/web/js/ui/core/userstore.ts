@@ -10,12 +10,13 @@ import { encryptedTexts, plainTexts, type Texts } from "./texts.ts";
  * changes nothing after the signal has aborted.
  */
 export class UserStore implements Texts {
-  /** The storage key of the account, unless the cluster has none. */
+  /** The storage key of the account, unless the application denies GetOwnAccount. */
   key?: Uint8Array;
 
   #user: string;
   #signal: AbortSignal;
-  #texts?: Texts;
+  #texts?: Texts; // those of the key
+  #isLocked = true;
 
   /** The places of texts that have yet to move to #texts, by their names. */
   #sources = new Map<string, Texts[]>();
@@ -26,22 +27,22 @@ export class UserStore implements Texts {
   }
 
   get isLocked(): boolean {
-    return !this.#texts;
+    return this.#isLocked;
   }
 
   /**
-   * unlock makes the texts available, and takes over those without a key. After
-   * a restore or a move, the account can have another key than before. The texts
-   * of that previous key are taken over, too.
+   * unlock makes the texts available, and takes over the plain ones. After a
+   * restore or a move, the account can have another key than before. The texts of
+   * that previous key are taken over, too. Without a key, the store returns these
+   * texts until they change, and keeps no new ones.
    */
   unlock(key?: Uint8Array, previousKey = this.key) {
-    const textsOf = (key?: Uint8Array) => (key ? encryptedTexts(this.#user, key) : plainTexts(this.#user));
     this.key = key;
-    this.#texts = textsOf(key);
+    this.#isLocked = false;
+    this.#texts = key && encryptedTexts(this.#user, key);
 
-    const sources = [];
-    if (key) sources.push(textsOf());
-    if (previousKey && String(previousKey) !== String(key)) sources.push(textsOf(previousKey));
+    const sources = [plainTexts(this.#user)];
+    if (previousKey && String(previousKey) !== String(key)) sources.push(encryptedTexts(this.#user, previousKey));
 
     this.#sources.clear();
     for (const source of sources) {
@@ -63,7 +64,9 @@ export class UserStore implements Texts {
   setItem(name: string, text: string) {
     if (this.#signal.aborted) return;
     this.#texts?.setItem(name, text);
-    if (this.#texts?.getItem(name) === text) this.#removeFromSources(name);
+
+    const isReplaced = this.#texts ? this.#texts.getItem(name) === text : this.getItem(name) !== text;
+    if (isReplaced) this.#removeFromSources(name);
   }
 
   removeItem(name: string) {
@@ -79,8 +82,8 @@ export class UserStore implements Texts {
 }
 
 /**
- * merge combines two versions of a text. A tab without the key keeps its own
- * outbox and journal, whose entries all count. Of two drafts, the newer one wins.
+ * merge combines the versions of a text from two places. The entries of an outbox
+ * or a journal all count. Of two drafts, the newer one wins.
  */
 function merge(text: string | null, other: string | null): string | null {
   if (text === null || other === null) return text ?? other;
