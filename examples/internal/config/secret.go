@@ -30,24 +30,16 @@ const (
 	minSecret = 32
 )
 
-// Secrets contains the cluster secret. Old is a second secret to accept: the
-// previous one while an operator changes the secret, or else the secret with
-// the byte order mark or the white space that its file has.
+// Secrets contains the cluster secret. Old is the previous secret while an
+// operator changes the secret.
 type Secrets struct{ Current, Old []byte }
 
-// parseSecrets returns the secrets in the content of a file or a variable.
-//
-// Nodes of feature level 2, and programs that read the file themselves, take a
-// byte order mark or a space for a part of the secret. So that they can still
-// connect, their form of the secret becomes the old secret.
-func parseSecrets(data []byte) (Secrets, error) {
-	verbatim, verbatimErr := splitSecrets(data)
+// splitCleanSecrets is [splitSecrets] after [CleanSecrets]. A secret keeps its
+// spaces only if it is too short without them.
+func splitCleanSecrets(data []byte) (Secrets, error) {
 	s, err := splitSecrets([]byte(CleanSecrets(data)))
-	switch {
-	case err != nil && verbatimErr == nil: // it is too short without its spaces
+	if verbatim, verbatimErr := splitSecrets(data); err != nil && verbatimErr == nil {
 		return verbatim, nil
-	case err == nil && s.Old == nil && !bytes.Equal(s.Current, verbatim.Current):
-		s.Old = verbatim.Current
 	}
 	return s, err
 }
@@ -130,7 +122,7 @@ func NodeSecrets(secretFile, dataDir string, out io.Writer) (Secrets, error) {
 // CHAT_CLUSTER_SECRET or, without that variable, the file standard.
 func FindSecrets(named, standard string) (Secrets, error) {
 	if text := os.Getenv("CHAT_CLUSTER_SECRET"); text != "" && named == "" {
-		s, err := parseSecrets([]byte(text))
+		s, err := splitCleanSecrets([]byte(text))
 		if err != nil {
 			err = fmt.Errorf("CHAT_CLUSTER_SECRET has %w", err)
 		}
@@ -149,7 +141,7 @@ func FindSecrets(named, standard string) (Secrets, error) {
 
 // ReadSecrets reads a file with one secret, or with the current and the old
 // secret on two lines. It rejects a file that all users can access.
-func ReadSecrets(name string) (Secrets, error) { return readSecrets(name, parseSecrets) }
+func ReadSecrets(name string) (Secrets, error) { return readSecrets(name, splitCleanSecrets) }
 
 // ReadVerbatimSecret reads a file with a secret on which stored data depends.
 // A byte order mark and spaces count as parts of such a secret, because removing

@@ -45,22 +45,11 @@ func TestRead_FromWindows(t *testing.T) {
 	assert.Contains(t, err.Error(), "line 2: the text is not UTF-8")
 }
 
-// A node of feature level 2 has the whole first line as its secret, and a node
-// must be able to connect to it during an upgrade.
 func TestReadSecrets_FromWindows(t *testing.T) {
 	secret := strings.Repeat("s", 32)
 	for form, text := range savedForms(secret + "\n") {
-		s, err := ReadSecrets(write(t, text))
-		assert.NoError(t, err, form)
-		assert.Equal(t, secret, string(s.Current), form)
-
-		ofLevel2 := strings.TrimRight(text, "\r\n")
-		assert.Equal(t, ofLevel2, string(must.Get(ReadVerbatimSecret(write(t, text)))), form)
-		if ofLevel2 == secret {
-			assert.Zero(t, s.Old, form)
-		} else {
-			assert.Equal(t, ofLevel2, string(s.Old), form)
-		}
+		assert.Equal(t, Secrets{Current: []byte(secret)}, must.Get(ReadSecrets(write(t, text))), form)
+		assert.Equal(t, strings.TrimRight(text, "\r\n"), string(must.Get(ReadVerbatimSecret(write(t, text)))), form)
 	}
 
 	old := strings.Repeat("o", 32)

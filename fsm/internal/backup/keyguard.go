@@ -87,7 +87,7 @@ func (g *KeyGuard) settle(ctx context.Context) (ClusterKey, error) {
 // shouldReplace reports whether this node has another key, which may replace k.
 func (g *KeyGuard) shouldReplace(k ClusterKey) bool {
 	keys := g.options.Keys
-	return k.Fingerprint != keys.Successor(k.Fingerprint) && keys.MayReplace(k.Fingerprint)
+	return k.Fingerprint != keys.Current() && keys.MayReplace(k.Fingerprint)
 }
 
 func (g *KeyGuard) replace(ctx context.Context) (ClusterKey, error) {
@@ -142,7 +142,7 @@ func (g *KeyGuard) EncryptFile(w io.Writer) (io.WriteCloser, error) {
 	if !keys.MayReplace(k.Fingerprint) {
 		return nil, fmt.Errorf("%w; %s", g.newMismatch(k), keyFix(k))
 	}
-	return keys.Encrypt(w, keys.Successor(k.Fingerprint), backupkey.File)
+	return keys.Encrypt(w, keys.Current(), backupkey.File)
 }
 
 // Findings returns BACKUP_KEY_MISSING if this node lacks the key of its

@@ -14,38 +14,35 @@ import (
 	"example.com/chat/internal/dev/must"
 )
 
-// A cluster of feature level 2 may have a key that begins with a byte order
-// mark. The visible key opens its backups, and the cluster keeps the marked key,
-// so that it can be rolled back.
+// An old cluster may have a key that begins with a byte order mark. The visible
+// key replaces it, and opens its backups.
 func TestKeyGuard_ByteOrderMark(t *testing.T) {
 	key := strings.Repeat("k", 32)
 	visible := must.Get(backupkey.New([]byte(key), nil))
 	for _, mark := range []string{"\ufeff", "\xff\xfe"} {
 		marked := must.Get(backupkey.New([]byte(mark+key), nil))
+		stored := ClusterKey{Fingerprint: marked.Current()}
 		g := NewKeyGuard(KeyGuardOptions{
 			Keys:    visible,
 			Logger:  zap.NewNop(),
 			Leading: func() bool { return true },
-			Read:    func() (ClusterKey, error) { return ClusterKey{Fingerprint: marked.Current()}, nil },
-			Replace: func(context.Context, ClusterKey, string) error {
-				t.Error("the leader replaces the key")
+			Read:    func() (ClusterKey, error) { return stored, nil },
+			Replace: func(_ context.Context, _ ClusterKey, fingerprint string) error {
+				stored.Fingerprint = fingerprint
 				return nil
 			},
 		})
-		assert.Equal(t, marked.Current(), must.Get(g.settle(t.Context())).Fingerprint)
 		assert.Zero(t, g.Findings())
+		assert.Equal(t, visible.Current(), must.Get(g.settle(t.Context())).Fingerprint)
 
-		var file bytes.Buffer
-		w := must.Get(g.EncryptFile(&file))
+		var oldFile bytes.Buffer
+		w := must.Get(marked.Encrypt(&oldFile, marked.Current(), backupkey.File))
 		must.Get(io.WriteString(w, "content"))
 		must.Do(w.Close())
-		for _, keys := range []backupkey.Ring{visible, marked} {
-			r := must.Get(keys.Decrypt(bytes.NewReader(file.Bytes()), backupkey.File))
-			assert.Equal(t, "content", string(must.Get(io.ReadAll(r))))
-		}
+		r := must.Get(visible.Decrypt(&oldFile, backupkey.File))
+		assert.Equal(t, "content", string(must.Get(io.ReadAll(r))))
 
 		rotated := must.Get(backupkey.New(bytes.Repeat([]byte("n"), 32), [][]byte{[]byte(key)}))
 		assert.True(t, rotated.MayReplace(marked.Current()))
-		assert.Equal(t, rotated.Current(), rotated.Successor(marked.Current()))
 	}
 }

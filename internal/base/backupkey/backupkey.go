@@ -133,18 +133,6 @@ func newKey(secret string) (key, error) {
 // Current returns the fingerprint of the current key.
 func (r Ring) Current() string { return r.all()[0].fingerprint }
 
-// Successor returns the fingerprint of the key that a cluster should use after
-// the key with a fingerprint. That is the current key. But a cluster keeps a
-// marked form of the current key, because nodes of feature level 2 know only
-// that form.
-func (r Ring) Successor(fingerprint string) string {
-	isSame := func(k key) bool { return k.fingerprint == fingerprint }
-	if slices.ContainsFunc(r.all()[0].marked, isSame) {
-		return fingerprint
-	}
-	return r.Current()
-}
-
 // IsZero reports whether the Ring was made without any keys.
 func (r Ring) IsZero() bool { return len(r.keys) == 0 }
 
