@@ -21,23 +21,19 @@ import (
 	"example.com/chat/rpc/client"
 )
 
-// withHostAtLevels runs a test in fake time at the feature levels 2 and 3, on a
-// node whose application authenticates the users.
-func withHostAtLevels(t *testing.T, test func(t *testing.T, c *chattest.Cluster, host *admin.Client, level uint32)) {
-	for _, level := range []uint32{2, 3} {
-		t.Run(fmt.Sprint("level ", level), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				c := newIdentityCluster(t, func(o *chat.Options) { o.Test.Level = level })
-				test(t, c, c.Nodes[0].Admin(), level)
-			})
-		})
-	}
+// withHostUsers runs a test in fake time, on a node whose application
+// authenticates the users.
+func withHostUsers(t *testing.T, test func(t *testing.T, c *chattest.Cluster, host *admin.Client)) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newIdentityCluster(t, func(*chat.Options) {})
+		test(t, c, c.Nodes[0].Admin())
+	})
 }
 
 // TestLockout_BeforeFirstCall deletes or disables a user who has no account yet.
 // Calls of the application that have missed this do not let the user in.
 func TestLockout_BeforeFirstCall(t *testing.T) {
-	withHostAtLevels(t, func(t *testing.T, c *chattest.Cluster, host *admin.Client, _ uint32) {
+	withHostUsers(t, func(t *testing.T, c *chattest.Cluster, host *admin.Client) {
 		ctx := t.Context()
 		open := func(user string) error {
 			connection := must.Get(client.New([]string{c.Nodes[0].Addr}, withHostToken(user), client.WithDialer(c.Dialer(user))))
@@ -69,7 +65,7 @@ func TestLockout_BeforeFirstCall(t *testing.T) {
 
 // TestLockout_EraseAfterDeletion erases a user who was deleted before.
 func TestLockout_EraseAfterDeletion(t *testing.T) {
-	withHostAtLevels(t, func(t *testing.T, c *chattest.Cluster, host *admin.Client, level uint32) {
+	withHostUsers(t, func(t *testing.T, c *chattest.Cluster, host *admin.Client) {
 		ctx := t.Context()
 		must.Get(host.EnsureRoom(ctx, admin.Room{Key: "order", Members: []string{"ann", "sam"}}))
 		must.Get(c.Client("ann").Send(ctx, client.ToKey("order"), client.Draft{Text: "my address"}))
@@ -77,10 +73,6 @@ func TestLockout_EraseAfterDeletion(t *testing.T) {
 		time.Sleep(2 * time.Minute)
 
 		_, err := host.DeleteAccount(ctx, &adminpb.DeleteAccountRequest{User: "ann", Erase: true})
-		if level < 3 {
-			assert.IsError(t, err, client.ErrNoSuchUser)
-			return
-		}
 		assert.NoError(t, err)
 		time.Sleep(5 * time.Minute)
 		assert.Zero(t, collect(t, host.History(ctx, client.ToKey("order"), client.Query{}))[0].Text)
@@ -89,7 +81,7 @@ func TestLockout_EraseAfterDeletion(t *testing.T) {
 
 // TestEnsureUser_Avatar: an empty field keeps the avatar, unless it is cleared.
 func TestEnsureUser_Avatar(t *testing.T) {
-	withHostAtLevels(t, func(t *testing.T, c *chattest.Cluster, host *admin.Client, _ uint32) {
+	withHostUsers(t, func(t *testing.T, c *chattest.Cluster, host *admin.Client) {
 		const picture = "https://shop.example/ann.png"
 		ensure := func(u admin.User) (avatar string) {
 			u.ID = "ann"
@@ -106,7 +98,7 @@ func TestEnsureUser_Avatar(t *testing.T) {
 // TestReach_Announcements: the few customers in a room of announcements do not
 // learn of each other, not even from read markers.
 func TestReach_Announcements(t *testing.T) {
-	withHostAtLevels(t, func(t *testing.T, c *chattest.Cluster, host *admin.Client, _ uint32) {
+	withHostUsers(t, func(t *testing.T, c *chattest.Cluster, host *admin.Client) {
 		ctx := t.Context()
 		rules := &client.Rules{Send: client.RoleModerator}
 		room := must.Get(host.EnsureRoom(ctx, admin.Room{Key: "news", Rules: rules, Members: []string{"ann", "ben"}}))

@@ -1,7 +1,6 @@
 package e2e
 
 import (
-	"fmt"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -9,7 +8,6 @@ import (
 	"github.com/alecthomas/assert/v2"
 	"google.golang.org/protobuf/types/known/fieldmaskpb"
 
-	"example.com/chat"
 	"example.com/chat/internal/dev/must"
 	"example.com/chat/rpc/chatpb"
 	"example.com/chat/rpc/chattest"
@@ -17,9 +15,9 @@ import (
 )
 
 // TestMask_KeepsOtherFields: a change keeps what another session has changed
-// since its read, and does not raise the feature level.
+// since its read.
 func TestMask_KeepsOtherFields(t *testing.T) {
-	withUserAtLevels(t, func(t *testing.T, c *chattest.Cluster, ann *client.Client, room string, level uint32) {
+	withRoomOwner(t, func(t *testing.T, ann *client.Client, room string) {
 		ctx := t.Context()
 		got := must.Get(ann.ChangeNotificationSettings(ctx, room, func(s *client.NotificationSettings) {
 			must.Do(ann.UpdateNotificationSettings(ctx, room, client.NotificationSettings{Favorite: true}))
@@ -35,14 +33,13 @@ func TestMask_KeepsOtherFields(t *testing.T) {
 			r.Retention = 0
 		}))
 		assert.Equal(t, client.Rules{HideHistory: true, SlowMode: time.Minute}, got.Rules)
-		assert.Equal(t, level, c.Leader().Status().Level)
 	})
 }
 
 // TestMask_Retry: a retry neither fails nor takes effect again after other
 // changes. A rejected request changes nothing.
 func TestMask_Retry(t *testing.T) {
-	withUserAtLevels(t, func(t *testing.T, _ *chattest.Cluster, ann *client.Client, room string, _ uint32) {
+	withRoomOwner(t, func(t *testing.T, ann *client.Client, room string) {
 		ctx := t.Context()
 		update := func(id string, paths ...string) error {
 			request := &chatpb.UpdateNotificationSettingsRequest{
@@ -73,16 +70,10 @@ func TestMask_Retry(t *testing.T) {
 	})
 }
 
-// withUserAtLevels runs a test in fake time at the feature levels 2 and 3, with a
-// user who owns a public room.
-func withUserAtLevels(t *testing.T, test func(*testing.T, *chattest.Cluster, *client.Client, string, uint32)) {
-	for _, level := range []uint32{2, 3} {
-		t.Run(fmt.Sprint("level ", level), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				c := chattest.New(t, 1, chattest.WithOptions(func(_ int, o *chat.Options) { o.Test.Level = level }))
-				ann := c.Client("ann")
-				test(t, c, ann, must.Get(ann.CreateRoom(t.Context(), "team")).ID, level)
-			})
-		})
-	}
+// withRoomOwner runs a test in fake time, with a user who owns a public room.
+func withRoomOwner(t *testing.T, test func(t *testing.T, ann *client.Client, room string)) {
+	synctest.Test(t, func(t *testing.T) {
+		ann := chattest.New(t, 1).Client("ann")
+		test(t, ann, must.Get(ann.CreateRoom(t.Context(), "team")).ID)
+	})
 }

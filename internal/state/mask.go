@@ -1,10 +1,6 @@
 package state
 
-import (
-	"cmp"
-
-	"google.golang.org/protobuf/proto"
-)
+import "google.golang.org/protobuf/proto"
 
 // A command that replaces all settings undoes the changes which its sender has
 // not seen. So a command can have a mask, whose bit n selects the field with the
@@ -29,29 +25,6 @@ func MergeFields[M proto.Message](current, changed M, mask uint64) M {
 		}
 	}
 	return merged.Interface().(M)
-}
-
-// WithoutMask returns a command that has the effect of an [UpdateRoom] or an
-// [UpdateNotificationSettings] with a mask, as long as the state does not
-// change. It is for a cluster below [MaskLevel]. The errors are those of
-// [View.Room].
-func (v *View) WithoutMask(account uint64, payload proto.Message) (proto.Message, error) {
-	switch c := payload.(type) {
-	case *UpdateRoom:
-		rec, _, rejection := v.membership(account, c.Room)
-		if rejection != nil {
-			return nil, cmp.Or(v.err, Err(rejection))
-		}
-		return unmaskRules(c, rec.Rules), v.err
-	case *UpdateNotificationSettings:
-		a, rejection := v.access(account, c.Room)
-		if rejection != nil {
-			return nil, cmp.Or(v.err, Err(rejection))
-		}
-		return unmaskSettings(c, &a), v.err
-	default:
-		return payload, v.err
-	}
 }
 
 // unmaskRules returns the equivalent of a command that replaces all rules.

@@ -10,8 +10,6 @@ import (
 	"time"
 
 	"go.uber.org/zap"
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
 
 	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/internal/base/grpcerr"
@@ -132,8 +130,7 @@ func (c remoteConn) Invoke(ctx context.Context, method string, req, resp any) er
 func concernsNode(err error) bool {
 	return grpcerr.RetryDelay(err) > 0 ||
 		errors.Is(err, chaterr.ErrNoLeader) || errors.Is(err, chaterr.ErrUnknownOutcome) ||
-		errors.Is(err, chaterr.ErrPeerRejected) || errors.Is(err, chaterr.ErrClosed) ||
-		status.Code(err) == codes.Unimplemented // the node has an older version
+		errors.Is(err, chaterr.ErrPeerRejected) || errors.Is(err, chaterr.ErrClosed)
 }
 
 // getStatus asks nodes until one of them returns the status of the leader,

@@ -112,8 +112,7 @@ type Room struct {
 	//
 	// A new message makes the room active again, so post a last message first.
 	// The result of EnsureRoom and RoomByKey has [client.Room.Archived] until
-	// then. A room with more than 100 members cannot be archived. The field
-	// needs feature level 3.
+	// then. A room with more than 100 members cannot be archived.
 	Archived *bool
 }
 

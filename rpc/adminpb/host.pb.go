@@ -246,10 +246,10 @@ type EnsureRoomRequest struct {
 	// True archives the room for all members, and for those who are added later.
 	// False makes it active for all. Set it when a case closes or reopens. A new
 	// message makes the room active again, so post a last message first. A room
-	// with more than 100 members cannot be archived. It needs feature level 3.
+	// with more than 100 members cannot be archived.
 	Archived *bool `protobuf:"varint,11,opt,name=archived,proto3,oneof" json:"archived,omitempty"`
 	// Makes the room keep the earlier versions of its messages. False changes
-	// nothing; see AdminService.SetRecordKeeping. It needs feature level 3.
+	// nothing; see AdminService.SetRecordKeeping.
 	KeepVersions  bool `protobuf:"varint,12,opt,name=keep_versions,json=keepVersions,proto3" json:"keep_versions,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1603,12 +1603,12 @@ type ImportedRoomDetails struct {
 	// If it is not set, the room is as old as its first message.
 	CreateTime *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=create_time,json=createTime,proto3" json:"create_time,omitempty"`
 	// Makes the room hide its audience, whatever its size and its rules are; see
-	// raftchat.v1.Room.hides_audience. It needs feature level 3.
+	// raftchat.v1.Room.hides_audience.
 	HidesAudience bool `protobuf:"varint,6,opt,name=hides_audience,json=hidesAudience,proto3" json:"hides_audience,omitempty"`
 	// Archives the room for its members, as EnsureRoomRequest.archived does, unless
-	// a membership says otherwise. It needs feature level 3.
+	// a membership says otherwise.
 	Archived bool `protobuf:"varint,7,opt,name=archived,proto3" json:"archived,omitempty"`
-	// See AdminService.SetRecordKeeping. It needs feature level 3.
+	// See AdminService.SetRecordKeeping.
 	KeepsVersions bool `protobuf:"varint,8,opt,name=keeps_versions,json=keepsVersions,proto3" json:"keeps_versions,omitempty"`
 	// It implies keeps_versions.
 	LegalHold     bool `protobuf:"varint,9,opt,name=legal_hold,json=legalHold,proto3" json:"legal_hold,omitempty"`
@@ -1892,7 +1892,7 @@ type ImportedUser struct {
 	// account are skipped. Each block is applied only once.
 	Blocked []string `protobuf:"bytes,15,rep,name=blocked,proto3" json:"blocked,omitempty"`
 	// See raftchat.v1.GetOwnAccountResponse.storage_key. With it, the user can
-	// still read the drafts on their devices. It needs feature level 3.
+	// still read the drafts on their devices.
 	StorageKey    []byte `protobuf:"bytes,16,opt,name=storage_key,json=storageKey,proto3" json:"storage_key,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2093,7 +2093,6 @@ type ImportedMessage struct {
 	Deleted bool `protobuf:"varint,20,opt,name=deleted,proto3" json:"deleted,omitempty"`
 	// The earlier versions, oldest first: at most 100 with 256 KiB, and one for the
 	// deletion. Successive versions name a file that they share by the same URI.
-	// They need feature level 3.
 	Versions      []*MessageVersion `protobuf:"bytes,21,rep,name=versions,proto3" json:"versions,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -1660,8 +1660,7 @@ type GetOwnAccountResponse struct {
 	// 32 secret bytes, with which a client can encrypt what it stores on a device,
 	// such as drafts. Keep the key only in memory, so that nobody can read that
 	// data after the login has ended. All sessions of an account get the same key,
-	// and a new account with the same name gets another. It is empty below feature
-	// level 3.
+	// and a new account with the same name gets another.
 	StorageKey    []byte `protobuf:"bytes,2,opt,name=storage_key,json=storageKey,proto3" json:"storage_key,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

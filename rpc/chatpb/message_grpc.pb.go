@@ -195,10 +195,9 @@ type MessageServiceClient interface {
 	// React adds a reaction of the caller to a message, or removes the reaction.
 	// Adding the same reaction again has no effect.
 	//
-	// Callers: members of the room, unless Rules.react names another role. From
-	// feature level 2 on, a member can remove their own reaction despite that rule
-	// or a block. Moderators and the owner can always remove a reaction for
-	// everybody.
+	// Callers: members of the room, unless Rules.react names another role. A member
+	// can remove their own reaction despite that rule or a block. Moderators and the
+	// owner can always remove a reaction for everybody.
 	//
 	// Reasons:
 	//
@@ -628,10 +627,9 @@ type MessageServiceServer interface {
 	// React adds a reaction of the caller to a message, or removes the reaction.
 	// Adding the same reaction again has no effect.
 	//
-	// Callers: members of the room, unless Rules.react names another role. From
-	// feature level 2 on, a member can remove their own reaction despite that rule
-	// or a block. Moderators and the owner can always remove a reaction for
-	// everybody.
+	// Callers: members of the room, unless Rules.react names another role. A member
+	// can remove their own reaction despite that rule or a block. Moderators and the
+	// owner can always remove a reaction for everybody.
 	//
 	// Reasons:
 	//

@@ -105,9 +105,9 @@ const (
 	// All members can read a thread, but only its followers receive its events
 	// and have unread messages. The author of the root message, the authors of
 	// replies and mentioned members follow automatically, and a mention makes a
-	// former follower follow again. From feature level 3 on, both users of a
-	// direct room follow its threads until they stop. The caller follows a thread
-	// unless its notification level is NONE.
+	// former follower follow again. Both users of a direct room follow its threads
+	// until they stop. The caller follows a thread unless its notification level is
+	// NONE.
 	//
 	// A user stops following a thread after beginning to follow 1,000 newer
 	// threads. Other users must not be able to displace the threads that a user
@@ -2467,10 +2467,6 @@ type UpdateNotificationSettingsRequest struct {
 	// The settings to change, such as "favorite". The others keep their values,
 	// even if another session has just changed them. A named setting without a
 	// value returns to its default. An empty mask is invalid.
-	//
-	// Nodes that support only feature level 2 ignore the mask. While a cluster may
-	// have such nodes, also send the current values of the other settings. Until
-	// the cluster has level 3, one of two simultaneous calls can undo the other.
 	UpdateMask    *fieldmaskpb.FieldMask `protobuf:"bytes,4,opt,name=update_mask,json=updateMask,proto3" json:"update_mask,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -115,11 +115,10 @@ type RoomServiceClient interface {
 	// archived room active.
 	//
 	// If the room has no owner, the caller becomes the owner if the caller has
-	// created the room, or if it has no members and has never had a message. Below
-	// feature level 3, any caller does. A guest never becomes the owner, nor does
-	// a READER who returns. And nobody does if the room has messages and
-	// Rules.hide_history, because the owner could reveal these messages. An
-	// operator can give any such room an owner.
+	// created the room, or if it has no members and has never had a message.
+	// A guest never becomes the owner, nor does a READER who returns. And nobody
+	// does if the room has messages and Rules.hide_history, because the owner could
+	// reveal these messages. An operator can give any such room an owner.
 	//
 	// Room IDs are easy to guess. So without a public directory (see
 	// AccountService.ListAccounts), the call accepts a room ID only if the caller
@@ -171,9 +170,9 @@ type RoomServiceClient interface {
 	// members notice nothing.
 	//
 	// A user has at most 1,000 active rooms. For each further room, the cluster
-	// archives an old one, if possible one that is read and not a favorite. From
-	// feature level 3 on, a room with unread messages or threads outlasts all read
-	// rooms. Two kinds of rooms count separately, with 1,000 each:
+	// archives an old one, if possible one that is read and not a favorite. A
+	// room with unread messages or threads outlasts all read rooms. Two kinds of
+	// rooms count separately, with 1,000 each:
 	//
 	//   - Direct rooms that other users have opened, until the user opens them or
 	//     sends a message. So unknown senders cannot displace the rooms of a
@@ -553,11 +552,10 @@ type RoomServiceServer interface {
 	// archived room active.
 	//
 	// If the room has no owner, the caller becomes the owner if the caller has
-	// created the room, or if it has no members and has never had a message. Below
-	// feature level 3, any caller does. A guest never becomes the owner, nor does
-	// a READER who returns. And nobody does if the room has messages and
-	// Rules.hide_history, because the owner could reveal these messages. An
-	// operator can give any such room an owner.
+	// created the room, or if it has no members and has never had a message.
+	// A guest never becomes the owner, nor does a READER who returns. And nobody
+	// does if the room has messages and Rules.hide_history, because the owner could
+	// reveal these messages. An operator can give any such room an owner.
 	//
 	// Room IDs are easy to guess. So without a public directory (see
 	// AccountService.ListAccounts), the call accepts a room ID only if the caller
@@ -609,9 +607,9 @@ type RoomServiceServer interface {
 	// members notice nothing.
 	//
 	// A user has at most 1,000 active rooms. For each further room, the cluster
-	// archives an old one, if possible one that is read and not a favorite. From
-	// feature level 3 on, a room with unread messages or threads outlasts all read
-	// rooms. Two kinds of rooms count separately, with 1,000 each:
+	// archives an old one, if possible one that is read and not a favorite. A
+	// room with unread messages or threads outlasts all read rooms. Two kinds of
+	// rooms count separately, with 1,000 each:
 	//
 	//   - Direct rooms that other users have opened, until the user opens them or
 	//     sends a message. So unknown senders cannot displace the rooms of a

@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	"errors"
 
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/fieldmaskpb"
@@ -42,7 +41,7 @@ func (c *Client) ChangeNotificationSettings(
 			NotificationSettings: settings.proto(),
 			UpdateMask:           mask,
 		})
-	return c.changedRoom(ctx, roomID, resp.GetRoom(), err)
+	return RoomFromProto(resp.GetRoom()), err
 }
 
 // ChangeRules changes some rules of a room, and returns the changed room. It
@@ -65,28 +64,16 @@ func (c *Client) ChangeRules(ctx context.Context, roomID string, change func(*Ru
 
 	resp, err := callUnary(ctx, c, chatpb.NewRoomServiceClient, chatpb.RoomServiceClient.UpdateRoom,
 		&chatpb.UpdateRoomRequest{OperationId: c.NewOperationID(), RoomId: roomID, Rules: rules.Proto(), RulesMask: mask})
-	return c.changedRoom(ctx, roomID, resp.GetRoom(), err)
+	return RoomFromProto(resp.GetRoom()), err
 }
 
-// currentRoom reads a room with the changes of all sessions. A request also
-// carries the values that it does not change, because nodes of feature level 2
-// ignore its mask.
+// currentRoom reads a room with the changes of all sessions.
 func (c *Client) currentRoom(ctx context.Context, roomID string) (Room, error) {
 	room, err := c.Room(WithConsistency(ctx, Linearizable), roomID)
 	if err == nil && room.Role < RoleReader {
 		return Room{}, ErrNotMember
 	}
 	return room, err
-}
-
-// changedRoom returns the result of a call with a mask. If a node that ignores
-// the mask has carried out one attempt, and another node receives the retry, or
-// the other way round, the retry looks like another request.
-func (c *Client) changedRoom(ctx context.Context, roomID string, room *chatpb.Room, err error) (Room, error) {
-	if errors.Is(err, ErrOperationMismatch) {
-		return c.currentRoom(ctx, roomID)
-	}
-	return RoomFromProto(room), err
 }
 
 // changedFields returns the fields in which two messages differ, or nil.

@@ -1162,10 +1162,9 @@ paths:
         React adds a reaction of the caller to a message, or removes the reaction.
         Adding the same reaction again has no effect.
       description: |-
-        Callers: members of the room, unless Rules.react names another role. From
-        feature level 2 on, a member can remove their own reaction despite that rule
-        or a block. Moderators and the owner can always remove a reaction for
-        everybody.
+        Callers: members of the room, unless Rules.react names another role. A member
+        can remove their own reaction despite that rule or a block. Moderators and the
+        owner can always remove a reaction for everybody.
 
         Reasons:
 
@@ -1598,11 +1597,10 @@ paths:
         archived room active.
       description: |-
         If the room has no owner, the caller becomes the owner if the caller has
-        created the room, or if it has no members and has never had a message. Below
-        feature level 3, any caller does. A guest never becomes the owner, nor does
-        a READER who returns. And nobody does if the room has messages and
-        Rules.hide_history, because the owner could reveal these messages. An
-        operator can give any such room an owner.
+        created the room, or if it has no members and has never had a message.
+        A guest never becomes the owner, nor does a READER who returns. And nobody
+        does if the room has messages and Rules.hide_history, because the owner could
+        reveal these messages. An operator can give any such room an owner.
 
         Room IDs are easy to guess. So without a public directory (see
         AccountService.ListAccounts), the call accepts a room ID only if the caller
@@ -1693,9 +1691,9 @@ paths:
         members notice nothing.
 
         A user has at most 1,000 active rooms. For each further room, the cluster
-        archives an old one, if possible one that is read and not a favorite. From
-        feature level 3 on, a room with unread messages or threads outlasts all read
-        rooms. Two kinds of rooms count separately, with 1,000 each:
+        archives an old one, if possible one that is read and not a favorite. A
+        room with unread messages or threads outlasts all read rooms. Two kinds of
+        rooms count separately, with 1,000 each:
 
           - Direct rooms that other users have opened, until the user opens them or
             sends a message. So unknown senders cannot displace the rooms of a
@@ -3585,12 +3583,12 @@ definitions:
           True archives the room for all members, and for those who are added later.
           False makes it active for all. Set it when a case closes or reopens. A new
           message makes the room active again, so post a last message first. A room
-          with more than 100 members cannot be archived. It needs feature level 3.
+          with more than 100 members cannot be archived.
       keepVersions:
         type: boolean
         description: |-
           Makes the room keep the earlier versions of its messages. False changes
-          nothing; see AdminService.SetRecordKeeping. It needs feature level 3.
+          nothing; see AdminService.SetRecordKeeping.
   EnsureRoomResponse:
     type: object
     properties:
@@ -3827,8 +3825,7 @@ definitions:
           32 secret bytes, with which a client can encrypt what it stores on a device,
           such as drafts. Keep the key only in memory, so that nobody can read that
           data after the login has ended. All sessions of an account get the same key,
-          and a new account with the same name gets another. It is empty below feature
-          level 3.
+          and a new account with the same name gets another.
   GetRoomRequest:
     type: object
     properties:
@@ -4315,7 +4312,6 @@ definitions:
         description: |-
           The earlier versions, oldest first: at most 100 with 256 KiB, and one for the
           deletion. Successive versions name a file that they share by the same URI.
-          They need feature level 3.
     description: ImportedMessage is a message of another chat.
   ImportedReaction:
     type: object
@@ -4353,15 +4349,15 @@ definitions:
         type: boolean
         description: |-
           Makes the room hide its audience, whatever its size and its rules are; see
-          raftchat.v1.Room.hides_audience. It needs feature level 3.
+          raftchat.v1.Room.hides_audience.
       archived:
         type: boolean
         description: |-
           Archives the room for its members, as EnsureRoomRequest.archived does, unless
-          a membership says otherwise. It needs feature level 3.
+          a membership says otherwise.
       keepsVersions:
         type: boolean
-        description: See AdminService.SetRecordKeeping. It needs feature level 3.
+        description: See AdminService.SetRecordKeeping.
       legalHold:
         type: boolean
         description: It implies keeps_versions.
@@ -4428,7 +4424,7 @@ definitions:
         format: byte
         description: |-
           See raftchat.v1.GetOwnAccountResponse.storage_key. With it, the user can
-          still read the drafts on their devices. It needs feature level 3.
+          still read the drafts on their devices.
     description: |-
       ImportedUser is an account of another cluster. Most fields are those of
       raftchat.v1.Account.
@@ -5676,9 +5672,9 @@ definitions:
       All members can read a thread, but only its followers receive its events
       and have unread messages. The author of the root message, the authors of
       replies and mentioned members follow automatically, and a mention makes a
-      former follower follow again. From feature level 3 on, both users of a
-      direct room follow its threads until they stop. The caller follows a thread
-      unless its notification level is NONE.
+      former follower follow again. Both users of a direct room follow its threads
+      until they stop. The caller follows a thread unless its notification level is
+      NONE.
 
       A user stops following a thread after beginning to follow 1,000 newer
       threads. Other users must not be able to displace the threads that a user
@@ -6244,10 +6240,6 @@ definitions:
           The settings to change, such as "favorite". The others keep their values,
           even if another session has just changed them. A named setting without a
           value returns to its default. An empty mask is invalid.
-
-          Nodes that support only feature level 2 ignore the mask. While a cluster may
-          have such nodes, also send the current values of the other settings. Until
-          the cluster has level 3, one of two simultaneous calls can undo the other.
   UpdateNotificationSettingsResponse:
     type: object
     properties:

@@ -30,8 +30,6 @@ import (
 const (
 	// maxListedMembers is the length of the list in a request.
 	maxListedMembers = 100
-	// maxFallbackMembers is the length of a list that fits beside a full batch.
-	maxFallbackMembers = 10_000
 	// maxNamedUsers is the largest number of names in an error.
 	maxNamedUsers = 20
 	// pageSize is the largest page of a list.
@@ -97,14 +95,13 @@ func (im *importer) importBatch(ctx context.Context, b *batch) (*adminpb.ImportM
 		return im.call(ctx, withRoomID(b.request, known.id))
 	}
 
+	rejection := err
 	id, err := im.findPrivateRoom(ctx, b.room)
 	if err != nil {
 		return nil, err
 	}
-	if id == "" { // the rejection has another reason, or the node runs an older release
-		request := proto.CloneOf(b.request)
-		request.OtherMembers = b.firstListed(maxFallbackMembers)
-		return im.call(ctx, request)
+	if id == "" { // the rejection has another reason
+		return nil, rejection
 	}
 
 	readers, err := im.compareReaders(ctx, id, slices.Concat(b.listed, b.joining))

@@ -51,7 +51,7 @@ var errInvalidHash = errors.New("the stored password hash is malformed or has un
 func NormalizePassword(password string) string { return norm.NFC.String(password) }
 
 // passwordForms returns the forms in which a password may have been hashed,
-// because a cluster below feature level 3 hashes a password as it arrives. That
+// because earlier releases have hashed a password as it arrived. That
 // includes the byte order mark of a file from which the password was piped.
 func passwordForms(password string) (forms []string) {
 	composed := NormalizePassword(password)

@@ -111,19 +111,8 @@ func newPasswords(o Policy) *passwords {
 
 // hashPassword returns the hash of a new password, as a PHC string.
 func (s *Service) hashPassword(ctx context.Context, password string) (phc string, err error) {
-	err = s.withView(func(v *state.View) error {
-		// A node of level 2 compares only the bytes that the user sends.
-		if v.Level() >= 3 {
-			password = auth.NormalizePassword(password)
-		}
-		return nil
-	})
-	if err != nil {
-		return "", err
-	}
-
 	err = s.passwords.queue.Do(ctx, s.clientAddressOf(ctx).network, func() error {
-		phc = auth.HashPassword(password, s.options.CheapHashes)
+		phc = auth.HashPassword(auth.NormalizePassword(password), s.options.CheapHashes)
 		return nil
 	})
 	return phc, err

@@ -29,7 +29,7 @@ func TestPassword_UnicodeForms(t *testing.T) {
 	}
 }
 
-// Feature level 2 hashes the bytes that it receives.
+// Releases up to feature level 2 have hashed the bytes that they received.
 func TestPassword_StoredByLevel2(t *testing.T) {
 	for stored, accepted := range map[string][]string{
 		decomposedPassword:    {decomposedPassword, composedPassword},
@@ -41,14 +41,4 @@ func TestPassword_StoredByLevel2(t *testing.T) {
 			assert.True(t, must.Get(auth.VerifyPassword(typed, phc)), "%+q, %+q", stored, typed)
 		}
 	}
-}
-
-// After a rollback, a node compares only the bytes that the user sends.
-func TestPassword_HashedVerbatimAtLevel2(t *testing.T) {
-	h := newTestHost(t, zap.NewNop())
-	h.options.Replica = newReplicaAtLevel(t, 2)
-
-	phc := must.Get(h.hashPassword(t.Context(), mixedPassword))
-	assert.True(t, must.Get(auth.VerifyPassword(mixedPassword, phc)))
-	assert.False(t, must.Get(auth.VerifyPassword(composedPassword, phc)))
 }

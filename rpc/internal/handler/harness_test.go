@@ -71,11 +71,6 @@ func (discardLogger) Fatalf(f string, a ...any) { panic(fmt.Sprintf(f, a...)) }
 
 func newReplica(t testing.TB) *fakeReplica {
 	t.Helper()
-	return newReplicaAtLevel(t, state.CurrentLevel)
-}
-
-func newReplicaAtLevel(t testing.TB, level uint32) *fakeReplica {
-	t.Helper()
 	db, err := pebble.Open("", &pebble.Options{
 		FS:         vfs.NewMem(),
 		DisableWAL: true,
@@ -95,7 +90,7 @@ func newReplicaAtLevel(t testing.TB, level uint32) *fakeReplica {
 		t.Fatal(err)
 	}
 	form := must.Get(state.NewCommand(state.Actor{}, nil, &state.FormCluster{ClusterId: "c"}))
-	raise := must.Get(state.NewCommand(state.Actor{}, nil, &state.RaiseLevel{Level: level}))
+	raise := must.Get(state.NewCommand(state.Actor{}, nil, &state.RaiseLevel{Level: state.CurrentLevel}))
 	_, _, err = r.apply(form, raise)
 	assert.NoError(t, err)
 	return r

@@ -25,12 +25,7 @@ func (s roomService) UpdateNotificationSettings(
 	}
 
 	command := &state.UpdateNotificationSettings{Room: id, Settings: settings, Mask: mask}
-	if mask != 0 {
-		err = s.proposeMasked(ctx, r.OperationId, command)
-	} else {
-		_, err = s.proposeCommand(ctx, r.OperationId, command)
-	}
-	if err != nil {
+	if _, err := s.proposeCommand(ctx, r.OperationId, command); err != nil {
 		return nil, err
 	}
 

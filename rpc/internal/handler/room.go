@@ -147,13 +147,9 @@ func (s roomService) UpdateRoom(ctx context.Context, r *chatpb.UpdateRoomRequest
 		return nil, err
 	}
 
-	if mask != 0 { // only the owner changes rules, and may write any text
-		err = s.proposeMasked(ctx, r.OperationId, command)
-	} else {
-		err = s.proposeChecked(ctx, r.OperationId, command, func(v *state.View) error {
-			return v.CheckRoomTexts(callerFromContext(ctx).Account, command)
-		})
-	}
+	err = s.proposeChecked(ctx, r.OperationId, command, func(v *state.View) error {
+		return v.CheckRoomTexts(callerFromContext(ctx).Account, command)
+	})
 	if err != nil {
 		return nil, explainTakenRoomName(err)
 	}

@@ -85,7 +85,9 @@ class Cluster {
       })),
     updateNotificationSettings: (r) => {
       this.#once(r, () => {
-        this.settings = r.notificationSettings;
+        const fields = NotificationSettingsSchema.fields.filter(({ name }) => r.updateMask.paths.includes(name));
+        const changed = fields.map(({ localName }) => [localName, r.notificationSettings[localName]]);
+        this.settings = { ...this.settings, ...Object.fromEntries(changed) };
       });
       return { room: this.room };
     },

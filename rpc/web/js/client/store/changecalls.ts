@@ -80,10 +80,7 @@ async function readMessage({ client, signal }: Sender, { roomId, seq }: MessageC
   return messages[0];
 }
 
-/**
- * sendSettings names the changed settings in a mask. It also sends the current
- * values of the others, because nodes of feature level 2 ignore the mask.
- */
+/** sendSettings names the changed settings in a mask. */
 async function sendSettings(s: Sender, stored: StoredChange, { roomId, settings }: SettingsChange, o: CallOptions) {
   const { client, signal, onRoom } = s;
   const headers = { "Chat-Consistency": "linearizable" };
@@ -101,17 +98,11 @@ async function sendSettings(s: Sender, stored: StoredChange, { roomId, settings 
 
   try {
     if (stored.base) checkBase(expireMute(stored.base), present, wanted);
-    const notificationSettings = {
-      ...create(NotificationSettingsSchema),
-      ...current.notificationSettings,
-      ...settings,
-    };
+    const notificationSettings = { ...create(NotificationSettingsSchema), ...settings };
     const updateMask = { paths: changed.map((field) => field.name) };
     const request = { operationId: stored.id, roomId, notificationSettings, updateMask };
     onRoom((await client.rooms.updateNotificationSettings(request, o)).room!);
   } catch (err) {
-    // An earlier attempt has succeeded, and one of the nodes ignores the mask.
-    if (reason(err) === "OPERATION_MISMATCH") return;
     if (reason(err) === "OPERATION_TOO_OLD" && fields.every((field) => present[field] === wanted[field])) return;
     if (reason(err) === "CHANGED_ELSEWHERE") onRoom(current);
     throw err;

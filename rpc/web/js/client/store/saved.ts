@@ -40,7 +40,7 @@ export class SavedMessages {
     void this.#load();
   }
 
-  /** set takes a change that is done. Below feature level 3, it has no event. */
+  /** set takes a change that is done. Its event may come later. */
   set(m: MessageId, isSaved: boolean) {
     if (isSaved) this.#keys.add(toKey(m));
     else this.#keys.delete(toKey(m));

@@ -1,4 +1,4 @@
-import { MemberRole, rejectionOf, RoomKind, type Operation, type Room, type Rules, type Settings } from "chat-client";
+import { MemberRole, RoomKind, type Operation, type Room, type Rules, type Settings } from "chat-client";
 import { newest } from "../widgets/confirm.ts";
 import { ask, type Field } from "../widgets/dialog.ts";
 import { formatDuration, t, type Strings } from "../core/locale.ts";
@@ -24,17 +24,9 @@ export async function changeRules(from: Node, room: Room) {
   const readRules = async () => (await rooms.getRoom({ roomId: room.id }, newest)).room!.rules;
   const fields = createFields(room, await readSettings());
 
-  // Nodes of feature level 2 ignore the mask, so a request also has the current
-  // values of the other rules. A retry must repeat them.
-  let others: object | undefined;
-  const save = async (changes: object, op: Operation) => {
-    // Without $typeName, the client expects no complete messages in the fields.
-    others ??= { ...(await readRules()), $typeName: undefined };
-    const rulesMask = { paths: Object.keys(changes).map(toSnakeCase) };
-    await op.rooms.updateRoom({ roomId: room.id, rules: { ...others, ...changes }, rulesMask }).catch((err) => {
-      // An earlier attempt has succeeded, and one of the nodes ignores the mask.
-      if (rejectionOf(err) !== "OPERATION_MISMATCH") throw err;
-    });
+  const save = async (rules: object, op: Operation) => {
+    const rulesMask = { paths: Object.keys(rules).map(toSnakeCase) };
+    await op.rooms.updateRoom({ roomId: room.id, rules, rulesMask });
   };
 
   const dialog = ask(root, { title: t("rulesTitle"), fields, action: t("save") }, async (values, op) => {

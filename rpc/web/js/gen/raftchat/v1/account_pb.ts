@@ -858,8 +858,7 @@ export type GetOwnAccountResponse = Message<"raftchat.v1.GetOwnAccountResponse">
    * 32 secret bytes, with which a client can encrypt what it stores on a device,
    * such as drafts. Keep the key only in memory, so that nobody can read that
    * data after the login has ended. All sessions of an account get the same key,
-   * and a new account with the same name gets another. It is empty below feature
-   * level 3.
+   * and a new account with the same name gets another.
    *
    * @generated from field: bytes storage_key = 2;
    */

@@ -1254,10 +1254,6 @@ export type UpdateNotificationSettingsRequest = Message<"raftchat.v1.UpdateNotif
    * even if another session has just changed them. A named setting without a
    * value returns to its default. An empty mask is invalid.
    *
-   * Nodes that support only feature level 2 ignore the mask. While a cluster may
-   * have such nodes, also send the current values of the other settings. Until
-   * the cluster has level 3, one of two simultaneous calls can undo the other.
-   *
    * @generated from field: google.protobuf.FieldMask update_mask = 4;
    */
   updateMask?: FieldMask | undefined;
@@ -1415,9 +1411,9 @@ export enum RoomKind {
    * All members can read a thread, but only its followers receive its events
    * and have unread messages. The author of the root message, the authors of
    * replies and mentioned members follow automatically, and a mention makes a
-   * former follower follow again. From feature level 3 on, both users of a
-   * direct room follow its threads until they stop. The caller follows a thread
-   * unless its notification level is NONE.
+   * former follower follow again. Both users of a direct room follow its threads
+   * until they stop. The caller follows a thread unless its notification level is
+   * NONE.
    *
    * A user stops following a thread after beginning to follow 1,000 newer
    * threads. Other users must not be able to displace the threads that a user
@@ -1637,11 +1633,10 @@ export const RoomService: GenService<{
    * archived room active.
    *
    * If the room has no owner, the caller becomes the owner if the caller has
-   * created the room, or if it has no members and has never had a message. Below
-   * feature level 3, any caller does. A guest never becomes the owner, nor does
-   * a READER who returns. And nobody does if the room has messages and
-   * Rules.hide_history, because the owner could reveal these messages. An
-   * operator can give any such room an owner.
+   * created the room, or if it has no members and has never had a message.
+   * A guest never becomes the owner, nor does a READER who returns. And nobody
+   * does if the room has messages and Rules.hide_history, because the owner could
+   * reveal these messages. An operator can give any such room an owner.
    *
    * Room IDs are easy to guess. So without a public directory (see
    * AccountService.ListAccounts), the call accepts a room ID only if the caller
@@ -1709,9 +1704,9 @@ export const RoomService: GenService<{
    * members notice nothing.
    *
    * A user has at most 1,000 active rooms. For each further room, the cluster
-   * archives an old one, if possible one that is read and not a favorite. From
-   * feature level 3 on, a room with unread messages or threads outlasts all read
-   * rooms. Two kinds of rooms count separately, with 1,000 each:
+   * archives an old one, if possible one that is read and not a favorite. A
+   * room with unread messages or threads outlasts all read rooms. Two kinds of
+   * rooms count separately, with 1,000 each:
    *
    *   - Direct rooms that other users have opened, until the user opens them or
    *     sends a message. So unknown senders cannot displace the rooms of a

@@ -182,7 +182,7 @@ export type EnsureRoomRequest = Message<"raftchat.admin.v1.EnsureRoomRequest"> &
    * True archives the room for all members, and for those who are added later.
    * False makes it active for all. Set it when a case closes or reopens. A new
    * message makes the room active again, so post a last message first. A room
-   * with more than 100 members cannot be archived. It needs feature level 3.
+   * with more than 100 members cannot be archived.
    *
    * @generated from field: optional bool archived = 11;
    */
@@ -190,7 +190,7 @@ export type EnsureRoomRequest = Message<"raftchat.admin.v1.EnsureRoomRequest"> &
 
   /**
    * Makes the room keep the earlier versions of its messages. False changes
-   * nothing; see AdminService.SetRecordKeeping. It needs feature level 3.
+   * nothing; see AdminService.SetRecordKeeping.
    *
    * @generated from field: bool keep_versions = 12;
    */
@@ -902,7 +902,7 @@ export type ImportedRoomDetails = Message<"raftchat.admin.v1.ImportedRoomDetails
 
   /**
    * Makes the room hide its audience, whatever its size and its rules are; see
-   * raftchat.v1.Room.hides_audience. It needs feature level 3.
+   * raftchat.v1.Room.hides_audience.
    *
    * @generated from field: bool hides_audience = 6;
    */
@@ -910,14 +910,14 @@ export type ImportedRoomDetails = Message<"raftchat.admin.v1.ImportedRoomDetails
 
   /**
    * Archives the room for its members, as EnsureRoomRequest.archived does, unless
-   * a membership says otherwise. It needs feature level 3.
+   * a membership says otherwise.
    *
    * @generated from field: bool archived = 7;
    */
   archived: boolean;
 
   /**
-   * See AdminService.SetRecordKeeping. It needs feature level 3.
+   * See AdminService.SetRecordKeeping.
    *
    * @generated from field: bool keeps_versions = 8;
    */
@@ -1155,7 +1155,7 @@ export type ImportedUser = Message<"raftchat.admin.v1.ImportedUser"> & {
 
   /**
    * See raftchat.v1.GetOwnAccountResponse.storage_key. With it, the user can
-   * still read the drafts on their devices. It needs feature level 3.
+   * still read the drafts on their devices.
    *
    * @generated from field: bytes storage_key = 16;
    */
@@ -1326,7 +1326,6 @@ export type ImportedMessage = Message<"raftchat.admin.v1.ImportedMessage"> & {
   /**
    * The earlier versions, oldest first: at most 100 with 256 KiB, and one for the
    * deletion. Successive versions name a file that they share by the same URI.
-   * They need feature level 3.
    *
    * @generated from field: repeated raftchat.admin.v1.MessageVersion versions = 21;
    */
