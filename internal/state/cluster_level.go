@@ -21,13 +21,15 @@ import (
 //
 // During a rolling upgrade, old and new versions apply the same log, and a node
 // stops at an entry that it does not understand. So each release that adds to
-// the log has a higher level. A cluster rises to that level when a command or
-// an operator needs it, and all its servers support it.
+// the log has a higher level. Once all its servers support that level, a
+// cluster rises to it when a command or an operator needs it, or after three days.
 //
 // Level 2 lets a member who may no longer react remove an earlier reaction.
 // Level 3 has the rules that keep hidden users hidden, and deleted users
 // deleted, and changes that name their fields; CHANGELOG.md lists them.
-const CurrentLevel = 3
+// Level 4 keeps expired messages until the sinks have received them, and
+// remembers that a deleted account was a bot.
+const CurrentLevel = 4
 
 // firstLevel is the level of a state without entries, in every version.
 const firstLevel = 1
