@@ -278,3 +278,20 @@ func TestRestoreOption_LeftOn(t *testing.T) {
 		assert.False(t, isReminded(c.Nodes[1]))
 	})
 }
+
+// The command "railway run" gives a laptop the variables of production.
+func TestApplication_RailwayRun(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		t.Setenv("RAILWAY_ENVIRONMENT_ID", "production")
+		t.Setenv("RAILWAY_SERVICE_ID", "shop")
+		t.Setenv("RAILWAY_REPLICA_ID", "1")
+		b := buckettest.NewMemory()
+		production, _ := startProduction(t, b)
+		production.Stop()
+
+		t.Setenv("RAILWAY_REPLICA_ID", "")
+		laptop := startRestoring(t, 1, b).Nodes[0]
+		time.Sleep(10 * time.Second)
+		expectWaiting(t, laptop, "its own bucket or prefix")
+	})
+}

@@ -95,8 +95,9 @@ func WithCredentials(accessKeyID, secretAccessKey string) Option {
 // Credentials come from the first of these sources that has some: the variables
 // AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_SESSION_TOKEN; the profile
 // AWS_PROFILE in ~/.aws/credentials or in AWS_SHARED_CREDENTIALS_FILE; the role
-// of the pod, the container or the machine in AWS. SSL_CERT_FILE names further
-// trusted authorities.
+// of the pod, the container or the machine in AWS. SSL_CERT_FILE overrides the
+// system's trusted authorities for the whole process, so that file should contain
+// each authority that the process needs; see [crypto/x509.SystemCertPool].
 func Open(url string, opts ...Option) (*Bucket, error) {
 	l, err := parseLocation(url)
 	if err != nil {

@@ -14,6 +14,10 @@ type Application struct {
 	// Platform is the name that the hosting platform gives the application, such
 	// as "FLY_APP_NAME=shop". It is empty on other machines.
 	Platform string `json:"platform"`
+	// Namespace is that of a Knative service in Kubernetes, and otherwise empty. It
+	// is not part of Platform, so that a version without this field finds its own
+	// name in the lease.
+	Namespace string `json:"namespace,omitempty"`
 	// ClusterName is that of the options. It is empty for a tool.
 	ClusterName string `json:"cluster_name,omitempty"`
 }
@@ -24,7 +28,7 @@ type Application struct {
 var platformVariables = [][]string{
 	{"FLY_APP_NAME"},
 	{"RENDER_SERVICE_ID"},
-	{"K_SERVICE"}, // Cloud Run
+	{"K_SERVICE"}, // Cloud Run and Knative
 	{"RAILWAY_ENVIRONMENT_ID", "RAILWAY_SERVICE_ID"},
 	{"HEROKU_APP_NAME"},
 	{"CONTAINER_APP_NAME", "CONTAINER_APP_ENV_DNS_SUFFIX"}, // Azure
@@ -35,13 +39,38 @@ const previewMark = " (preview)"
 
 // FindApplication returns the application that runs this process.
 func FindApplication(clusterName string) Application {
-	platform := findPlatform(os.Getenv, os.ReadFile)
-	return Application{Platform: strings.ToValidUTF8(platform, "?"), ClusterName: strings.ToValidUTF8(clusterName, "?")}
+	platform, namespace := findPlatform(os.Getenv, os.ReadFile)
+	return Application{
+		Platform:    strings.ToValidUTF8(platform, "?"),
+		Namespace:   strings.ToValidUTF8(namespace, "?"),
+		ClusterName: strings.ToValidUTF8(clusterName, "?"),
+	}
 }
 
-func findPlatform(getenv func(string) string, readFile func(string) ([]byte, error)) string {
+// findPlatform returns [Application.Platform] and [Application.Namespace].
+func findPlatform(getenv func(string) string, readFile func(string) ([]byte, error)) (platform, namespace string) {
+	if getenv("KUBERNETES_SERVICE_HOST") != "" {
+		namespace = findNamespace(readFile)
+	}
+
+	switch name := readName(getenv); {
+	case strings.HasPrefix(name, "K_SERVICE="):
+		return name, namespace
+	case name == "" && namespace != "":
+		return "namespace=" + namespace, ""
+	default:
+		return name, ""
+	}
+}
+
+// readName returns the name from the first row of platformVariables that applies,
+// or "".
+func readName(getenv func(string) string) string {
 	for _, names := range platformVariables {
-		if getenv(names[0]) == "" {
+		// The command "railway run" gives a laptop the variables of a service, but
+		// not those of a replica.
+		isLaptop := names[0] == "RAILWAY_ENVIRONMENT_ID" && getenv("RAILWAY_REPLICA_ID") == ""
+		if getenv(names[0]) == "" || isLaptop {
 			continue
 		}
 
@@ -53,12 +82,6 @@ func findPlatform(getenv func(string) string, readFile func(string) ([]byte, err
 			return strings.Join(pairs, " ") + previewMark
 		}
 		return strings.Join(pairs, " ")
-	}
-
-	if getenv("KUBERNETES_SERVICE_HOST") != "" {
-		if namespace := findNamespace(readFile); namespace != "" {
-			return "namespace=" + namespace
-		}
 	}
 	return ""
 }
@@ -86,6 +109,9 @@ func (a Application) String() string {
 	if a.Platform != "" {
 		text = fmt.Sprintf("with %.200q", a.Platform)
 	}
+	if a.Namespace != "" {
+		text += fmt.Sprintf(" in the namespace %.64q", a.Namespace)
+	}
 	if a.ClusterName != "" {
 		text += fmt.Sprintf(", with the cluster name %.64q", a.ClusterName)
 	}
@@ -109,7 +135,8 @@ func (a Application) placeSuffix() string {
 
 // Admits reports whether an application may take the lease without an operator
 // when it has ended. That is so if it has written the lease, or runs one of the
-// listed servers. A lease that names no application admits all but previews.
+// listed servers. A lease that names no application admits all but previews, and
+// one that names no namespace admits all namespaces.
 func (l Lease) Admits(a Application) bool {
 	owner := l.Application
 	switch {
@@ -118,7 +145,7 @@ func (l Lease) Admits(a Application) bool {
 	case owner.ClusterName != "" && owner.ClusterName != a.ClusterName:
 		return false
 	case owner.Platform == a.Platform:
-		return true
+		return owner.Namespace == "" || owner.Namespace == a.Namespace
 	}
 
 	for _, place := range l.Servers {
@@ -128,6 +155,12 @@ func (l Lease) Admits(a Application) bool {
 		}
 	}
 	return false
+}
+
+// Identifies reports whether the lease has all parts of the name by which it could
+// tell its owner from an application.
+func (l Lease) Identifies(a Application) bool {
+	return l.Application != nil && (l.Application.Namespace != "" || a.Namespace == "")
 }
 
 // DescribeOwner says for operators why the lease does not admit an application,

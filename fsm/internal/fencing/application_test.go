@@ -27,15 +27,45 @@ func TestFindPlatform(t *testing.T) {
 		{variables{"RENDER_SERVICE_ID": "srv-1", "IS_PULL_REQUEST": "false"}, nil, "RENDER_SERVICE_ID=srv-1"},
 		{variables{"RENDER_SERVICE_ID": "srv-1", "IS_PULL_REQUEST": "true"}, nil, "RENDER_SERVICE_ID=srv-1 (preview)"},
 		{variables{"RENDER_SERVICE_ID": "srv-1", "KUBERNETES_SERVICE_HOST": "10.96.0.1"}, token, "RENDER_SERVICE_ID=srv-1"},
-		{variables{"RAILWAY_ENVIRONMENT_ID": "e", "RAILWAY_SERVICE_ID": "s"}, nil, "RAILWAY_ENVIRONMENT_ID=e RAILWAY_SERVICE_ID=s"},
+		{variables{"RAILWAY_ENVIRONMENT_ID": "e", "RAILWAY_SERVICE_ID": "s"}, nil, ""}, // railway run
+		{
+			variables{"RAILWAY_ENVIRONMENT_ID": "e", "RAILWAY_SERVICE_ID": "s", "RAILWAY_REPLICA_ID": "r"},
+			nil, "RAILWAY_ENVIRONMENT_ID=e RAILWAY_SERVICE_ID=s",
+		},
+		{variables{"K_SERVICE": "chat", "KUBERNETES_SERVICE_HOST": "10.96.0.1"}, token, "K_SERVICE=chat in shop"},
+		{variables{"K_SERVICE": "chat", "KUBERNETES_SERVICE_HOST": "10.96.0.1"}, nil, "K_SERVICE=chat"},
 		{pod, token, "namespace=shop"},
 		{pod, resolver, "namespace=shop"},
 		{pod, nil, ""},
 	} {
 		getenv := func(name string) string { return tt.env[name] }
 		readFile := func(path string) ([]byte, error) { return fs.ReadFile(tt.files, path[1:]) }
-		assert.Equal(t, tt.want, findPlatform(getenv, readFile), "%v", tt.env)
+		got, namespace := findPlatform(getenv, readFile)
+		if namespace != "" {
+			got += " in " + namespace
+		}
+		assert.Equal(t, tt.want, got, "%v", tt.env)
 	}
+}
+
+// Two Knative services with one name differ in their namespaces. A version that
+// does not know the namespace has the same name and places, so an upgrade and a
+// rollback need no operator.
+func TestLease_AdmitsNamespace(t *testing.T) {
+	older := Application{Platform: "K_SERVICE=shop"}
+	production := Application{Platform: older.Platform, Namespace: "production"}
+	staging := Application{Platform: older.Platform, Namespace: "staging"}
+
+	l := Lease{Application: &production, Servers: map[string]string{"n1": production.Place("place")}}
+	assert.True(t, l.Admits(production))
+	assert.False(t, l.Admits(staging))
+	assert.True(t, l.Identifies(staging))
+	assert.Contains(t, l.DescribeOwner(staging), `in the namespace "production"`)
+
+	l.Application = &older
+	assert.True(t, l.Admits(production))
+	assert.False(t, l.Identifies(staging))
+	assert.Equal(t, older.Place("place"), production.Place("place"))
 }
 
 func TestLease_Admits(t *testing.T) {

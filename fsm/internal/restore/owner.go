@@ -36,7 +36,7 @@ type response struct {
 // is rolled back, loses its lease, or is restored from a laptop.
 func (r *Restorer) checkApplication(l fencing.Lease) error {
 	application := r.options.Application
-	if l.Application == nil && r.foreign.Application != nil {
+	if !l.Identifies(application) && r.foreign.Application != nil {
 		l = r.foreign
 	}
 	if l.Admits(application) {
