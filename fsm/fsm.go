@@ -218,6 +218,7 @@ func NewMachine(o Options) *Machine {
 
 		Application:   fencing.FindApplication(o.Peers.Tunnels.Options().Cluster),
 		UploadReserve: func(total uint64) uint64 { return maintenance.UploadReserve(total, o.MinFreeDisk) },
+		LastShown:     raft.LastShown,
 	})
 	jobs := maintenance.New(maintenance.Options{
 		Replica:           raft,
@@ -313,6 +314,17 @@ func newRestorer(o Options, raft *replica.Replica, b *fencing.Tenure) membership
 		b.RecordGrant()
 		return raft.AdoptRestored(c)
 	}
+	form := func(c nodeinfo.Cluster) error {
+		b.RecordGrant()
+		if err := o.Storage.dir.Adopt(c); err != nil {
+			return err
+		}
+		return raft.Bootstrap()
+	}
+	if o.BackupWindow == 0 { // see newClaim
+		form = nil
+	}
+
 	return restore.NewRestorer(restore.Options{
 		NodeID:    o.NodeID,
 		Advertise: o.Advertise,
@@ -320,6 +332,7 @@ func newRestorer(o Options, raft *replica.Replica, b *fencing.Tenure) membership
 		MaxLevel:  o.Storage.state.MaxLevel(),
 		Bucket:    backup.WithKeys(b.Unfenced(), o.BackupKeys),
 		Adopt:     adopt,
+		Form:      form,
 		Probe:     o.Peers.ProbeAnyCluster,
 		Logger:    o.Logger.Named("restore"),
 

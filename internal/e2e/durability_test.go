@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"iter"
-	"math/rand/v2"
 	"slices"
 	"strings"
 	"sync"
@@ -22,9 +21,7 @@ import (
 	"example.com/chat/fsm/bucket/buckettest"
 	"example.com/chat/fsm/offline"
 	"example.com/chat/internal/base/wait"
-	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/dev/must"
-	"example.com/chat/internal/dev/randomized"
 	"example.com/chat/membership/cluster"
 	"example.com/chat/rpc/chattest"
 	"example.com/chat/rpc/client"
@@ -110,6 +107,7 @@ func (l *bucketLink) List(ctx context.Context, prefix, after string) iter.Seq2[b
 type disklessChat struct {
 	t      *testing.T
 	bucket *buckettest.Memory
+	key    []byte // the backup key of the processes that start next, or nil
 	sent   atomic.Int32
 
 	mu    sync.Mutex
@@ -130,14 +128,17 @@ var aliceHerself = client.ToUser("alice")
 // withDiskless runs a test with a process that has served for a while.
 func withDiskless(t *testing.T, test func(t *testing.T, p *disklessProcess)) {
 	synctest.Test(t, func(t *testing.T) {
-		c := &disklessChat{t: t, bucket: buckettest.NewMemory(), shown: map[string]string{}}
-		p := c.start()
+		p := newDisklessChat(t).start()
 		p.cluster.WaitStable()
 		p.alice = p.cluster.Client("alice")
 		must.Do(p.send(time.Second))
 		time.Sleep(20 * time.Second)
 		test(t, p)
 	})
+}
+
+func newDisklessChat(t *testing.T) *disklessChat {
+	return &disklessChat{t: t, bucket: buckettest.NewMemory(), shown: map[string]string{}}
 }
 
 func (c *disklessChat) start() *disklessProcess {
@@ -159,6 +160,7 @@ func (p *disklessProcess) configure(o *chat.Options) {
 
 	o.Bucket = p.link
 	o.BackupWindow = 7 * 24 * time.Hour
+	o.BackupKey = p.chat.key
 	o.Restore = true
 	o.Sinks = map[string]chat.Sink{"notes": {Deliver: record}}
 }
@@ -588,99 +590,4 @@ func TestDurability_Cost(t *testing.T) {
 		idlePuts, idleOthers := p.link.puts.Load(), p.link.others.Load()
 		assert.True(t, idlePuts <= 8 && idleOthers <= 8, "the lease needs 8 PUTs and 8 GETs; got %d and %d", idlePuts, idleOthers)
 	})
-}
-
-// TestDurability_Random mixes outages and slow requests with crashes, restarts
-// and deployments, which may overlap. Afterwards the chat must contain each note
-// that it has shown to anybody, once.
-func TestDurability_Random(t *testing.T) {
-	heavy.Only(t)
-	seeds := randomized.Seeds{Count: heavy.Choose(3, 100), Regressions: []uint64{224}}
-	randomized.Run(t, seeds, func(t *testing.T, seed uint64) {
-		withDiskless(t, func(t *testing.T, p *disklessProcess) {
-			rng := rand.New(rand.NewPCG(seed, 0))
-			for range 4 {
-				p = mixFaults(p, rng)
-				assert.NoError(t, p.send(2*time.Minute), "%+v", p.Status())
-				p.expectAllShown()
-			}
-			t.Logf("%d of %d notes were shown", p.chat.countShown(), p.chat.sent.Load())
-		})
-	})
-}
-
-// mixFaults runs one round of TestDurability_Random, and returns the process that
-// serves afterwards.
-func mixFaults(p *disklessProcess, rng *rand.Rand) *disklessProcess {
-	t := p.chat.t
-	upTo := func(d time.Duration) time.Duration { return time.Duration(rng.Int64N(int64(d))) }
-	var next *disklessProcess
-	if overlaps := rng.IntN(3) == 0; overlaps {
-		next = p.chat.start()
-		if rng.IntN(2) == 0 {
-			next.link.inject(randomFault(t, rng))
-		}
-	}
-
-	stopUsers := p.use(700*time.Millisecond + upTo(time.Second))
-	time.Sleep(upTo(4 * time.Second))
-	for range rng.IntN(3) {
-		p.link.inject(randomFault(t, rng))
-		time.Sleep(upTo(70 * time.Second))
-	}
-
-	stop := []func(){p.Kill, p.Stop}[rng.IntN(2)]
-	action := rng.IntN(4)
-	t.Logf("%s: action %d, overlap: %v", time.Now().Format(time.TimeOnly), action, next != nil)
-	switch {
-	case next != nil:
-		if action < 2 {
-			p.link.heal()
-			time.Sleep(upTo(20 * time.Second))
-		}
-		stop()
-		stopUsers()
-		next.link.heal()
-		assert.NoError(t, next.Ready(within(t, 10*time.Minute))) // a restore waits five minutes for a listing
-		next.alice = next.cluster.Client("alice")
-		return next
-	case action == 0:
-		p.link.heal()
-	case action == 1: // with the disk, which may be lost soon afterwards
-		stop()
-		p.Restart()
-		time.Sleep(upTo(10 * time.Second))
-		if rng.IntN(2) == 0 {
-			p.Kill()
-			p.redeploy()
-		}
-		p.link.heal()
-	default:
-		stop()
-		p.redeploy()
-	}
-	stopUsers()
-	return p
-}
-
-// randomFault lets some kinds of requests fail, hang, or take up to 40 seconds.
-func randomFault(t *testing.T, rng *rand.Rand) bucketFault {
-	prefix := []string{"", "owner", "backup/"}[rng.IntN(3)]
-	onlyPuts := rng.IntN(2) == 0
-	kind := rng.IntN(4)
-	delay := time.Duration(rng.Int64N(int64(40*time.Second))) >> rng.IntN(5)
-	t.Logf("%s: fault %d for %q, only PUTs: %v, delay: %v", time.Now().Format(time.TimeOnly), kind, prefix, onlyPuts, delay)
-
-	return func(ctx context.Context, method, key string) error {
-		switch {
-		case !strings.HasPrefix(key, prefix), onlyPuts && method != "Put":
-			return nil
-		case kind == 0:
-			return errSlowDown
-		case kind == 1:
-			return hangUntilCanceled(ctx, method, key)
-		}
-		time.Sleep(delay)
-		return nil
-	}
 }

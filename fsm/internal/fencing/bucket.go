@@ -27,7 +27,8 @@ import (
 	"example.com/chat/membership/cluster"
 )
 
-// Options configure a [Bucket]. All fields are required, except for Bucket.
+// Options configure a [Bucket]. All fields are required, except for Bucket and
+// LastShown.
 type Options struct {
 	// Bucket is the application's bucket, or nil if there is none.
 	Bucket bucket.Bucket
@@ -41,6 +42,8 @@ type Options struct {
 	// objects must leave free in a [bucket.SpaceReporter] with a capacity of
 	// total bytes.
 	UploadReserve func(total uint64) uint64
+	// LastShown is for the [Promise] of a node with Options.Restore.
+	LastShown LastShownFunc
 
 	Replica Replica
 	Logger  *zap.Logger

@@ -193,7 +193,7 @@ func (b *Bucket) Release(ctx context.Context) error {
 		}
 		// Other nodes may have acknowledged changes that this one lacks.
 		_, now := b.options.Replica.Clock()
-		return b.write(ctx, l, now, b.IsAlone())
+		return b.write(ctx, l, l, now, b.IsAlone())
 	})
 }
 

@@ -90,6 +90,9 @@ type Lease struct {
 	// Complete is a time before which the backup has every change. It is zero
 	// without a backup. The newest object of the log can be later.
 	Complete time.Time `json:"complete,omitzero"`
+	// Promise is nil unless the owner is a single server whose changes wait for the
+	// bucket. A version that lacks the field drops it, and so promises nothing.
+	Promise *Promise `json:"promise,omitempty"`
 	// Released is true if the last writer has shut down; see [Lease.IsClean].
 	Released bool `json:"released,omitempty"`
 }
@@ -268,9 +271,14 @@ func errInUse(l Lease) error {
 // This is the mutual exclusion of Fischer (Lamport, "A Fast Mutual Exclusion
 // Algorithm", 1987), because a bucket has no compare-and-swap.
 func Take(ctx context.Context, b bucket.Bucket, clusterID string, ended Lease) error {
+	return take(ctx, b, clusterID, ended, nil)
+}
+
+func take(ctx context.Context, b bucket.Bucket, clusterID string, ended Lease, promise *Promise) error {
 	return grant(ctx, b, clusterID, func(l Lease) (Lease, bool) {
 		next := l.successor(clusterID)
 		next.Application = ended.Application
+		next.Promise = promise
 		return next, !l.exists() || l.Version == ended.Version
 	})
 }

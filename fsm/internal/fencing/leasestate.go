@@ -438,7 +438,7 @@ func (b *Bucket) acquireOrRenew(ctx context.Context, o observation, p purpose, n
 		return false, b.reject(o)
 	}
 
-	if err := b.write(ctx, next, now, true); err != nil {
+	if err := b.write(ctx, o.lease, next, now, true); err != nil {
 		return false, err
 	}
 	if next.OldGeneration == nil {
@@ -469,16 +469,17 @@ func (b *Bucket) replaceGeneration(ctx context.Context, old, generation string) 
 	return err
 }
 
-// write stores a lease, with the present servers and the progress of the
-// backup. isCurrent says that this node has applied all that was acknowledged
-// before now.
-func (b *Bucket) write(ctx context.Context, l Lease, now time.Time, isCurrent bool) error {
+// write replaces the lease previous with l, to which it adds the present servers
+// and the progress of the backup. isCurrent says that this node has applied all
+// that was acknowledged before now.
+func (b *Bucket) write(ctx context.Context, previous, l Lease, now time.Time, isCurrent bool) error {
 	l.Version = rand.Text()
 	l.Time = now.UTC()
 	l.Servers = b.places(l.Servers)
 	l.Addresses = b.addresses(l.Addresses)
 	l.Application = new(b.options.Application)
 	l.Applied = b.appliedPosition(l.Applied)
+	l.Promise = b.nextPromise(previous, l)
 	if backup := b.backup(); backup.Window == 0 {
 		l.Entry = 0
 		l.Complete = time.Time{}

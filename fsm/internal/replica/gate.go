@@ -112,6 +112,49 @@ func (r *Replica) CheckShown() error {
 	return nil
 }
 
+// LastShown returns the last entry that somebody may have seen, or 0. isGated is
+// false unless all later entries have to pass the gate.
+//
+// A node that hides its state has shown nothing itself, but its log can contain
+// changes from a run without the gate. The caller knows that the entries up to
+// gatedTerm and gatedUntil have had to pass it, so LastShown omits these. The
+// result is too high if the log does not tell.
+func (r *Replica) LastShown(gatedTerm uint64, gatedUntil time.Time) (index uint64, isGated bool) {
+	if !r.needsGate() {
+		return 0, false
+	}
+	if r.CheckShown() == nil {
+		return r.Applied(), true
+	}
+
+	for index = r.LastIndex(); index > 0; index-- {
+		var stored raft.Log
+		if r.ReadEntry(index, &stored) != nil {
+			return index, true
+		}
+		isOwn := r.Leading() && stored.Term == r.Term()
+		if stored.Type != raft.LogCommand || isOwn {
+			continue
+		}
+
+		var entry fsmpb.Entry
+		if fsmpb.UnmarshalEntry(stored.Data, &entry) != nil {
+			return index, true
+		}
+		wasGated := stored.Term <= gatedTerm && entry.TimeMs <= gatedUntil.UnixMilli()
+		switch {
+		case wasGated, slices.ContainsFunc(entry.Commands, formsCluster):
+			return 0, true
+		case slices.ContainsFunc(entry.Commands, isVisible):
+			return index, true
+		}
+	}
+	return 0, true
+}
+
+func formsCluster(c *fsmpb.Command) bool { return c.Kind == fsmpb.Kind_KIND_FORM_CLUSTER }
+func isVisible(c *fsmpb.Command) bool    { return !preparesBackup(c.Kind) }
+
 // awaitShown waits until the gate has stored the state, and accepts changes. The
 // node must have applied all entries from before its start.
 func (r *Replica) awaitShown(ctx context.Context) error {
@@ -119,8 +162,7 @@ func (r *Replica) awaitShown(ctx context.Context) error {
 		return nil
 	}
 
-	applied := r.Applied()
-	for end := time.Now().Add(showTimeout); r.needsGate() && !r.hasStored(applied); {
+	for end := time.Now().Add(showTimeout); r.needsGate() && !r.hasStoredState(); {
 		if !wait.Sleep(ctx, wait.PollInterval) || time.Now().After(end) {
 			return errHidden
 		}
@@ -129,10 +171,15 @@ func (r *Replica) awaitShown(ctx context.Context) error {
 	return nil
 }
 
-func (r *Replica) hasStored(index uint64) bool {
+// hasStoredState reports whether the gate has stored each applied entry. That
+// includes the commands that have prepared the backup, because a cursor can name
+// their entries.
+func (r *Replica) hasStoredState() bool {
 	if r.gate.CheckRestore() != nil {
 		return false
 	}
+
+	index := r.Applied()
 	r.gate.Request(index)
 	isStored, _ := r.gate.Await(index) // the node is shutting down
 	return isStored

@@ -31,6 +31,9 @@ func FormatTime(t time.Time) string { return t.UTC().Format("2006-01-02T15:04:05
 // since 1970. A restore of this time returns the newest state.
 const never = backup.Never
 
+var errNoBackup = fmt.Errorf("%w: the bucket does not contain a continuous backup; check its address, "+
+	"and that the cluster had a backup window", chaterr.ErrTimeNotInBackup)
+
 // Catalog is what the keys in a bucket say about its continuous backup.
 type Catalog struct {
 	Clusters []*History // ordered by their starts
@@ -122,8 +125,7 @@ func (c *Catalog) readAll(ctx context.Context) error {
 	c.isPartial = false
 
 	if len(c.Clusters) == 0 {
-		return fmt.Errorf("%w: the bucket does not contain a continuous backup; check its address, "+
-			"and that the cluster had a backup window", chaterr.ErrTimeNotInBackup)
+		return errNoBackup
 	}
 	if c.Owner == "" {
 		c.End = backup.FindEnd(c.ClusterAt(never).History, c.lease)

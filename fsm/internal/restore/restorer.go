@@ -23,7 +23,7 @@ import (
 
 const (
 	// maxLoss is how long the owner of the bucket may have run after the end of
-	// the backup. A greater loss needs the decision of an operator.
+	// the backup, if its lease has no promise. A greater loss needs an operator.
 	maxLoss = 5 * time.Minute
 	// A node that has waited beside a live owner for longer than maxOverlap is
 	// not part of a deployment, and may be a preview. So it gives the owner's
@@ -34,7 +34,7 @@ const (
 	reportInterval = 5 * time.Second
 )
 
-// Options configure a [Restorer]. All fields are required.
+// Options configure a [Restorer]. All fields are required, except for Form.
 type Options struct {
 	NodeID, Advertise string
 	Dir               *datadir.Dir
@@ -48,6 +48,10 @@ type Options struct {
 
 	// Adopt is replica.Replica.AdoptRestored.
 	Adopt func(nodeinfo.Cluster) error
+
+	// Form makes the node the only server of a new, empty cluster. It is nil if
+	// the node must not form one.
+	Form func(nodeinfo.Cluster) error
 
 	// Probe is peer.Network.ProbeAnyCluster.
 	Probe func(ctx context.Context, addr string) (nodeinfo.Info, error)
@@ -67,6 +71,8 @@ type Restorer struct {
 	result Result        // of the last Prepare
 	dir    string        // has the state of the last Prepare
 
+	foundUnused bool // the last Prepare has loaded nothing; see isUnused
+
 	earlierRestoreMS int64        // when a restore has created the cluster of that state, or 0
 	completeSinceMS  atomic.Int64 // 0 unless Commit has lost no change
 }
@@ -85,6 +91,10 @@ func (r *Restorer) Prepare(ctx context.Context, report func(string)) (err error)
 		return err
 	}
 	if err := r.checkStopped(ctx); err != nil {
+		return err
+	}
+
+	if r.foundUnused, err = r.isUnused(ctx); err != nil || r.foundUnused {
 		return err
 	}
 
@@ -143,8 +153,12 @@ func (r *Restorer) awaitLease(ctx context.Context, report func(string)) error {
 		if r.firstRenewal.IsZero() {
 			r.firstRenewal = r.lastRenewal
 		}
-		report(fmt.Sprintf("waiting to restore the backup: %v; stop that cluster to replace it, "+
-			"or give this node its addresses to join it", err))
+		// A node that joins a single server loses its quorum when that server stops.
+		advice := "stop that cluster to replace it"
+		if len(l.Servers) > 1 {
+			advice += ", or give this node its addresses to join it"
+		}
+		report(fmt.Sprintf("waiting to restore the backup: %v; %s", err, advice))
 		waiting = nil
 	}
 }
@@ -214,11 +228,24 @@ func (r *Restorer) checkCurrent(ctx context.Context, c *Catalog) error {
 	if c.End.Loss != nil {
 		return c.End.Explain()
 	}
-	if h.ClusterID != r.ended.Cluster {
+	if h.ClusterID != r.ended.Cluster && !r.ended.IsUnused() {
 		return fmt.Errorf("%w: cluster %q ran until %s, but left no backup",
 			chaterr.ErrTimeNotInBackup, r.ended.Cluster, FormatTime(r.ended.Time))
 	}
 
+	switch promise := r.ended.Promise; {
+	case promise == nil:
+		return r.checkLag(h)
+	case promise.Shown > h.LastEntry:
+		return fmt.Errorf("%w: cluster %q has shown log entry %d, but the backup ends at %s, with entry %d",
+			chaterr.ErrTimeNotInBackup, r.ended.Cluster, promise.Shown, FormatTime(h.lastUpload), h.LastEntry)
+	}
+	return nil
+}
+
+// checkLag returns an error if the owner has run for long after the end of its
+// backup.
+func (r *Restorer) checkLag(h *History) error {
 	end := h.lastUpload
 	if r.ended.Complete.After(end) {
 		end = r.ended.Complete
@@ -306,6 +333,9 @@ func (r *Restorer) Commit(ctx context.Context, report func(string)) error {
 
 	ended := r.ended
 	ended.Application = &o.Application
+	if r.foundUnused {
+		return explain(r.replaceUnused(ctx, ended))
+	}
 	if err := r.take(ctx, ended); err != nil {
 		return explain(err)
 	}
