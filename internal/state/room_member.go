@@ -116,6 +116,7 @@ func (t *tx) addMemberAt(room uint64, rec *fsmpb.Room, account uint64, former *f
 	if !m.Direct {
 		t.set(seniorityKey(room, cursor.At(m.Index, m.Number), account), nil)
 		t.set(joinedRoomKey(account, room), nil)
+		t.noteMembership(account, room)
 	}
 	if m.AppearedIndex != 0 {
 		t.set(appearedKey(room, account), nil)
@@ -202,6 +203,9 @@ func (t *tx) putMemberRecord(k []byte, m *fsmpb.Member) {
 	if m.Payer == 0 && !t.has(k) {
 		m.Payer = t.payer()
 		m.FirstIndex = t.batch.meta.Index
+		if k[0] == keyMember {
+			t.noteMembership(parseIDKey(k), parseMemberKey(k))
+		}
 	}
 	t.put(k, m)
 }

@@ -1,54 +1,13 @@
 package state
 
-import (
-	"slices"
-	"sync/atomic"
-)
+import "slices"
 
-// maxRetentionChanges is the number of changes that a node remembers.
-const maxRetentionChanges = 1 << 15
-
-// retentionLog has the rooms whose messages may expire earlier than before: a
-// room has got a new retention, its legal hold has ended, or an import has added
-// old messages. The leader examines a room with a long retention rarely, and would
-// otherwise have to read all rooms to notice that.
-//
-// The log is in the memory of each node, and no command reads it. Commands
-// append to it before their batch is committed, so it has at least the changes
-// that a view can see. The zero value is an empty log.
-type retentionLog struct {
-	current atomic.Pointer[retentionChanges]
-}
-
-// retentionChanges has all changes after a log index. It is immutable.
-type retentionChanges struct {
-	after   uint64
-	changes []retentionChange
-}
-
-type retentionChange struct{ index, room uint64 }
-
-func (l *retentionLog) load() retentionChanges {
-	if current := l.current.Load(); current != nil {
-		return *current
-	}
-	return retentionChanges{}
-}
-
-// reset forgets the changes up to a log index.
-func (l *retentionLog) reset(index uint64) { l.current.Store(&retentionChanges{after: index}) }
-
-// noteRetentionChange adds a room to the retentionLog.
+// noteRetentionChange logs that the messages of a room may expire earlier than
+// before: it has got a new retention, its legal hold has ended, or an import has
+// added old messages. The leader examines a room with a long retention rarely, and
+// would otherwise have to read all rooms to notice that.
 func (t *tx) noteRetentionChange(room uint64) {
-	log := &t.batch.state.retentionLog
-	next := log.load()
-	if len(next.changes) == maxRetentionChanges {
-		log.reset(t.batch.meta.Index)
-		return
-	}
-
-	next.changes = append(next.changes, retentionChange{t.batch.meta.Index, room})
-	log.current.Store(&next)
+	t.batch.state.retentionLog.add(loggedChange{index: t.batch.meta.Index, room: room})
 }
 
 // RoomsWithRetention returns the rooms whose rules have a retention time, and

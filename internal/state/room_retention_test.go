@@ -36,7 +36,7 @@ func TestRoomsWithRetention(t *testing.T) {
 	h.mustApply(Actor{}, history)
 	expect(imported.Index, imported.Room)
 
-	h.state.retentionLog.current.Store(&retentionChanges{changes: make([]retentionChange, maxRetentionChanges)})
+	h.state.retentionLog.current.Store(&loggedChanges{changes: make([]loggedChange, maxLoggedChanges)})
 	overflow := h.mustApply(alice, &UpdateRoom{Room: created.Room, Rules: rules})
 	expect(overflow.Index-1, created.Room, imported.Room)
 	expect(overflow.Index)

@@ -45,7 +45,8 @@ type State struct {
 	shared       *sharedReads // for views
 	names        *nameCaches  // the same
 	words        wordIndex
-	retentionLog retentionLog
+	retentionLog changeLog // see noteRetentionChange
+	memberLog    changeLog // see noteMembership
 
 	importFilter  importFilter
 	scratch       scratch
@@ -101,6 +102,7 @@ func Open(db *pebble.DB, maxLevel uint32) (_ *State, err error) {
 		importFilter:     importFilter{size: importFilterWords},
 	}
 	s.retentionLog.reset(meta.Index)
+	s.memberLog.reset(meta.Index)
 	return s, errors.Join(s.readBackupWindow(), s.readRemovedServers())
 }
 

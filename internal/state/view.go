@@ -22,13 +22,15 @@ type View struct {
 	searches *viewcache.Shelf
 	release  func()
 
-	retentionLog *retentionLog
+	retentionLog, memberLog *changeLog
+	roomSets                *roomSets
 
 	blocksOwner    uint64 // see cachedBlocks
 	ownerBlocks    Blocks
 	hiddenOwner    uint64 // see hasHidden
 	ownerHasHidden bool
-	countCost      int // of all unread counts so far; see limitCounts
+	formerBots     map[uint64]bool // see wasBot
+	countCost      int             // of all unread counts so far; see limitCounts
 }
 
 // NewView returns a view of the committed state. It may be called while a batch
@@ -61,6 +63,8 @@ func (s *State) NewView(release func()) (_ *View, err error) {
 		release:  release,
 
 		retentionLog: &s.retentionLog,
+		memberLog:    &s.memberLog,
+		roomSets:     s.shared.roomSets,
 	}, nil
 }
 

@@ -23,12 +23,14 @@ type sharedReads struct {
 
 	snapshots viewcache.Snapshots[fsmpb.Meta]
 	searches  *viewcache.Shelf
+	roomSets  *roomSets
 }
 
 func newSharedReads() *sharedReads {
 	return &sharedReads{
 		records:  viewcache.New(viewCacheBytes, isReadSoon),
 		searches: viewcache.NewShelf(pausedSearchBytes),
+		roomSets: newRoomSets(),
 	}
 }
 

@@ -1,10 +1,6 @@
 package state
 
-import (
-	"math"
-
-	"example.com/chat/internal/state/fsmpb"
-)
+import "example.com/chat/internal/state/fsmpb"
 
 // Viewer decides what one account may know about other accounts. Anybody can
 // create an account and guess names, so users who share no room learn only what
@@ -46,35 +42,16 @@ func (w *Viewer) sharesDirectRoom(account uint64) bool {
 	if room == 0 {
 		return false
 	}
-	return v.member(account, room).GetReadSeq() > 0 || v.room(room).GetCreator() == account
+	m := v.member(account, room)
+	return m != nil && (!m.ByStranger || m.ReadSeq > 0)
 }
-
-// maxSharedRoomSteps limits the work of sharesNamedRoom.
-const maxSharedRoomSteps = 2 * MaxActiveRooms
 
 // sharesNamedRoom reports whether the viewer and an account are members of the
 // same public or private room, which shows all its members to the viewer.
-//
-// Both can have any number of rooms, so each list skips to the current room of
-// the other, newest first. The work thus depends on the shorter list. If both
-// have more than MaxActiveRooms rooms, only the newest rooms count.
 func (w *Viewer) sharesNamedRoom(account uint64) bool {
-	v := w.view
-	a := v.newSeqIterator(joinedRoomPrefix(w.account), 0, math.MaxUint64, true)
-	defer a.close()
-	b := v.newSeqIterator(joinedRoomPrefix(account), 0, math.MaxUint64, true)
-	defer b.close()
-
-	for step := 0; step <= maxSharedRoomSteps && a.value != nil && b.value != nil; step++ {
-		switch {
-		case a.seq > b.seq:
-			a.seek(b.seq)
-		case b.seq > a.seq:
-			b.seek(a.seq)
-		case w.seesAllMembers(a.seq):
+	for room := range w.sharedRooms(joinedRooms, account) {
+		if w.seesAllMembers(room) && w.view.has(joinedRoomKey(account, room)) {
 			return true
-		default:
-			a.move(a.iter.Prev)
 		}
 	}
 	return false
@@ -86,14 +63,9 @@ func (w *Viewer) seesAllMembers(room uint64) bool {
 	return rejection == nil && w.sight.shows(rec, own, silentMember)
 }
 
-// maxExaminedMemberships limits the work of [Viewer.HasMet].
-const maxExaminedMemberships = MaxActiveRooms
-
 // HasMet reports whether the viewer and an account share a room, or have shared
 // one. A former member counts, because its messages remain in the room. The
-// audience that a room hides does not count. If both have had more than
-// maxExaminedMemberships rooms, HasMet can miss a large room, or one that one of
-// them has left.
+// audience that a room hides does not count.
 func (w *Viewer) HasMet(account uint64) (bool, error) {
 	v := w.view
 	if w.sight == SeesEverybody || account == w.account || v.readID(directKey(w.account, account)) != 0 {
@@ -102,32 +74,13 @@ func (w *Viewer) HasMet(account uint64) (bool, error) {
 	if v.blocks(w.account, account) { // the block can outlast their room
 		return true, v.err
 	}
-	return w.hasMetInOldestRooms(account) || w.sharesNamedRoom(account), v.err
-}
 
-// hasMetInOldestRooms reports whether hasMetIn is true for a room in which both
-// have a Member record. A seller has far more rooms than a buyer, so each list
-// skips to the current room of the other, and the work depends on the shorter
-// list.
-func (w *Viewer) hasMetInOldestRooms(account uint64) bool {
-	own := w.view.newSeqIterator(memberPrefix(w.account), 0, math.MaxUint64, false)
-	defer own.close()
-	other := w.view.newSeqIterator(memberPrefix(account), 0, math.MaxUint64, false)
-	defer other.close()
-
-	for range maxExaminedMemberships {
-		other.seek(own.seq)
-		if own.value == nil || other.value == nil {
-			break
+	for room := range w.sharedRooms(knownRooms, account) {
+		if w.hasMetIn(room, account) {
+			return true, v.err
 		}
-
-		room := other.seq
-		if _, isShared := own.seek(room); isShared && w.hasMetIn(room, account) {
-			return true
-		}
-		own.seek(room + 1)
 	}
-	return false
+	return false, v.err
 }
 
 // hasMetIn reports whether a room shows an account to the viewer, or has done so

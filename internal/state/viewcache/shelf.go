@@ -43,6 +43,17 @@ func (s *Shelf) Put(key uint64, value any, bytes int) {
 	s.bytes += bytes
 }
 
+// Get returns the value of a key, or nil. The value stays on the shelf, so it must
+// be immutable.
+func (s *Shelf) Get(key uint64) any {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if e, isYoung := s.young[key]; isYoung {
+		return e.value
+	}
+	return s.old[key].value
+}
+
 // Take removes the value of a key, and returns it, or nil.
 func (s *Shelf) Take(key uint64) any {
 	s.mu.Lock()
