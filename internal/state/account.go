@@ -199,8 +199,20 @@ func (t *tx) removeAccount(account uint64, a *fsmpb.Account, erase bool) *Result
 
 	t.emitToSinks(Event{Kind: AccountDeleted, Name: a.Name})
 	t.holdAccountName(a)
-	t.put(accountKey(account), &fsmpb.Account{CreateTimeMs: a.CreateTimeMs, Deleted: true, NextRevokedRoom: nextRoom})
+	deleted := t.newDeletedAccount(a.CreateTimeMs, a.Kind)
+	deleted.NextRevokedRoom = nextRoom
+	t.put(accountKey(account), deleted)
 	return &Result{Account: account}
+}
+
+// newDeletedAccount returns the record of a deleted account. A bot keeps its
+// kind, because its messages are still erased with its users; see erasedWith.
+func (t *tx) newDeletedAccount(createTimeMS int64, kind AccountKind) *fsmpb.Account {
+	a := &fsmpb.Account{CreateTimeMs: createTimeMS, Deleted: true}
+	if kind == Bot && t.batch.meta.Level >= 4 {
+		a.Kind = Bot
+	}
+	return a
 }
 
 // account returns nil if the account never existed.

@@ -105,6 +105,8 @@ func (v *View) MessagesToErase(
 			add(m.Sender, seq, &m)
 		case isErased(requester):
 			add(requester, seq, &m)
+		case requester == 0 && isErased(v.erasedWithFormerBot(parent, &m)):
+			add(m.Sender, seq, &m) // the command does not know that the sender was a bot
 		}
 		return true
 	}
@@ -114,6 +116,40 @@ func (v *View) MessagesToErase(
 	}
 	v.scan(messageKey(room, first), messageKey(room, last+1), visit)
 	return commands, firstMS, v.err
+}
+
+// erasedWithFormerBot is erasedWith that also tries to recognize a bot which has
+// lost its kind, because it was deleted below level 4.
+func (v *View) erasedWithFormerBot(parent *fsmpb.Room, m *fsmpb.Message) uint64 {
+	user := v.erasedWith(parent, m)
+	if user == 0 && slices.Contains(parent.GetPair(), m.Sender) && v.wasBot(m.Sender) {
+		return directPeer(parent, m.Sender)
+	}
+	return user
+}
+
+// maxExaminedMemberships limits the work of wasBot.
+const maxExaminedMemberships = 1000
+
+// wasBot reports whether a deleted account has joined one of its first rooms as a
+// bot. Nothing else tells such an account from that of a person.
+func (v *View) wasBot(account uint64) bool {
+	found, isKnown := v.formerBots[account]
+	if isKnown || !v.account(account).GetDeleted() {
+		return found
+	}
+
+	prefix := memberPrefix(account)
+	v.scanLimited(prefix, prefixEnd(prefix), maxExaminedMemberships, func(k, value []byte) bool {
+		found = decodeAs[fsmpb.Member](&v.reader, k, value).AppearedIndex == appearedAlways
+		return !found
+	})
+
+	if v.formerBots == nil {
+		v.formerBots = map[uint64]bool{}
+	}
+	v.formerBots[account] = found
+	return found
 }
 
 // ReactionsToErase returns a command that removes some reactions of an erased

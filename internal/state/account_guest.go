@@ -100,12 +100,13 @@ func (w *Viewer) IsGuest(account uint64) (bool, error) { return w.view.IsGuest(a
 // nowMS, so that the leader can propose [ExpireGuest] for them. It omits those
 // that a legal hold keeps. nowMS may be later than log time.
 func (v *View) ExpiredGuests(nowMS int64, limit int) (accounts []uint64, err error) {
+	var holds holdSearch
 	v.scanPrefix(guestPrefix(), func(k, _ []byte) bool {
 		loginMS, account := parseGuestKey(k)
 		if !guestExpired(loginMS, nowMS) {
 			return false
 		}
-		if v.findHeldRoom(account) == 0 {
+		if holds.findHeldRoom(&v.reader, account) == 0 {
 			accounts = append(accounts, account)
 		}
 		return len(accounts) < limit

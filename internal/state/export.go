@@ -303,7 +303,7 @@ func (e *roomExport) scanMessages(
 func (e *roomExport) isPresent(m *fsmpb.Message) bool {
 	hasContent := m.GetText() != "" || m.GetData() != "" || len(m.GetAttachments()) > 0
 	return (hasContent || m.GetVersions() > 0) && m.TimeMs >= e.cutoffMS &&
-		!e.isErased(m.Sender) && !e.isErased(e.erasedWith(e.rec, m))
+		!e.isErased(m.Sender) && !e.isErased(e.erasedWithFormerBot(e.rec, m))
 }
 
 // hasReplies reports whether a thread, which may be 0, has a reply that is not
@@ -333,8 +333,8 @@ func (e *roomExport) addMessage(room uint64, m *fsmpb.Message, place MessagePlac
 	out.TimeMS = min(out.TimeMS, e.nowMS) // a restore may have set the clock back
 	out.UpdateTimeMS = min(out.UpdateTimeMS, e.nowMS)
 	out.Requester = e.name(m.Requester)
-	if e.activeAccount(m.Requester) == nil { // nobody can erase it any more
-		out.Requester = ""
+	if m.Sender != 0 && e.activeAccount(m.Sender) == nil { // an export does not say that it was a bot
+		out.Requester = e.name(e.erasedWithFormerBot(e.rec, m))
 	}
 
 	// A reader sees no mention of a deleted account, and no quote of a message

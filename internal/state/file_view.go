@@ -103,7 +103,7 @@ func (v *View) readsFileOfMessage(account uint64, id string, f *fsmpb.File, nowM
 	parent := v.parentOf(v.room(f.Room))
 	message := v.messageForSinks(f.Room, f.Seq)
 	if message == nil || v.has(erasedAccountKey(f.Account)) ||
-		v.has(erasedAccountKey(v.erasedWith(parent, message))) {
+		v.has(erasedAccountKey(v.erasedWithFormerBot(parent, message))) {
 		return false
 	}
 	if f.InVersion && account != Host && !slices.Contains(filesOf(message.Attachments), id) {

@@ -505,7 +505,12 @@ func (im *importer) requesterOf(m *ImportedMessage) uint64 {
 	if m.Requester == nil {
 		return 0
 	}
-	return im.accountID(im.command.Users[*m.Requester].Name)
+
+	name := im.command.Users[*m.Requester].Name
+	if im.batch.meta.Level < 4 {
+		return im.accountID(name)
+	}
+	return im.importedAccount(im.batch.meta, name) // a deleted account can still be erased
 }
 
 // countReply counts a further reply in the root of a thread. It returns the ID

@@ -39,7 +39,7 @@ func (im *importer) importAccounts() *Result {
 		switch {
 		case outcome == ImportUserDeleted:
 		case c.Deleted && outcome == ImportAdded:
-			im.addDeletedAccount(im.command.Users[c.User])
+			im.addDeletedAccount(im.command.Users[c.User], c.Kind)
 		case c.Deleted:
 		default:
 			account := im.rememberUser(c.User)
@@ -69,9 +69,9 @@ func (r *reader) accountOutcome(meta *fsmpb.Meta, c *ImportMessages, user uint32
 // addDeletedAccount creates the record of an account that was deleted at the
 // source, so that its messages can refer to it. The name of the user stands for
 // it only in imports.
-func (im *importer) addDeletedAccount(u *ImportedUser) {
+func (im *importer) addDeletedAccount(u *ImportedUser, kind AccountKind) {
 	account := im.newID()
-	im.put(accountKey(account), &fsmpb.Account{CreateTimeMs: im.batch.meta.TimeMs, Deleted: true})
+	im.put(accountKey(account), im.newDeletedAccount(im.batch.meta.TimeMs, kind))
 	im.setID(deletedSourceKey(im.batch.meta, u.Name), account)
 }
 

@@ -216,7 +216,7 @@ func (m *model) hasDeletedPayer(msg *modelMessage) bool {
 // isErasedWith reports whether the erasure of an account deletes a message.
 func (m *model) isErasedWith(room *modelRoom, msg *modelMessage, account uint64) bool {
 	isBotToUser := msg.requester == 0 && room.isDirect() && room.role(account) == RoleMember &&
-		room.role(msg.sender) == RoleMember && m.sender(msg).kind == Bot && !m.sender(msg).deleted
+		room.role(msg.sender) == RoleMember && m.sender(msg).kind == Bot
 	return msg.sender == account || msg.requester == account || isBotToUser
 }
 

@@ -95,34 +95,32 @@ func expiryMS(rec *fsmpb.Room, s *Settings) int64 {
 // message in a room on hold. Even a deletion without an erasure would take its name
 // from the record. The rejection names the room, so it is only for operators.
 func (t *tx) checkLegalHolds(account uint64) *Result {
-	room := t.findHeldRoom(account)
+	room := t.holds.findHeldRoom(&t.reader, account)
 	if room == 0 {
 		return nil
 	}
 	return onLegalHold(fmt.Sprintf("the user is in the record of the room r%d; disable the account, or end the hold", room))
 }
 
+// holdSearch finds the holds that concern accounts. It reads the list of all holds
+// at most once, so it belongs to one command or view. The zero value is ready to use.
+type holdSearch struct {
+	holds   []uint64 // sorted; nil until an account needs them
+	cleared []uint64 // accounts that no hold concerns
+}
+
 // fewRooms is the number of rooms below which findHeldRoom examines those of the
-// account, and not those on hold.
+// account without reading the list of holds.
 const fewRooms = 100
 
 // findHeldRoom returns a room on hold whose record the deletion or the erasure of
 // an account may change, or 0.
-func (r *reader) findHeldRoom(account uint64) uint64 {
-	if r.countEntries(legalHoldPrefix(), 1) == 0 {
+func (s *holdSearch) findHeldRoom(r *reader, account uint64) uint64 {
+	if slices.Contains(s.cleared, account) || r.countEntries(legalHoldPrefix(), 1) == 0 {
 		return 0
 	}
 
-	rooms := slices.Concat(
-		r.firstIDs(memberPrefix(account), fewRooms),
-		r.firstIDs(requestedPrefix(account), fewRooms),
-		r.firstIDs(editedPrefix(account), fewRooms),
-	)
-	if len(rooms) >= fewRooms {
-		rooms = r.firstIDs(legalHoldPrefix(), MaxLegalHolds)
-	}
-
-	for _, room := range rooms {
+	for _, room := range s.candidates(r, account) {
 		m := r.storedMember(account, room)
 		hasWritten := m.GetSentSeq() != 0 || r.has(requestedKey(account, room)) || r.has(editedKey(account, room))
 		if m == nil && !hasWritten {
@@ -132,7 +130,32 @@ func (r *reader) findHeldRoom(account uint64) uint64 {
 			return room
 		}
 	}
+
+	s.cleared = append(s.cleared, account)
 	return 0
+}
+
+// candidates returns at least the rooms of an account that are on hold. The work
+// depends on the shorter of the two lists.
+func (s *holdSearch) candidates(r *reader, account uint64) []uint64 {
+	firstRooms := func(limit int) []uint64 {
+		return slices.Concat(
+			r.firstIDs(memberPrefix(account), limit),
+			r.firstIDs(requestedPrefix(account), limit),
+			r.firstIDs(editedPrefix(account), limit),
+		)
+	}
+	if rooms := firstRooms(fewRooms); len(rooms) < fewRooms {
+		return rooms
+	}
+
+	if s.holds == nil {
+		s.holds = r.firstIDs(legalHoldPrefix(), MaxLegalHolds)
+	}
+	if rooms := firstRooms(len(s.holds)); len(rooms) < len(s.holds) {
+		return slices.DeleteFunc(rooms, func(room uint64) bool { return !containsSorted(s.holds, room) })
+	}
+	return s.holds
 }
 
 // beginErasure lets the leader erase a deleted account, unless a hold forbids it.

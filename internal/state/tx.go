@@ -30,7 +30,8 @@ type tx struct {
 	requester      uint64 // on whose behalf the command runs, or 0; see host_requester.go
 	namesRequester bool   // the command itself sets the requester, perhaps to 0
 
-	authorSearchBytes int // see mayHaveOtherAuthor
+	authorSearchBytes int        // see mayHaveOtherAuthor
+	holds             holdSearch // see checkLegalHolds
 
 	ownerCandidates int               // see nextOwner
 	restored        int               // memberships, see extraBytes
@@ -59,6 +60,7 @@ func (t *tx) reset(d decodedCommand) {
 	t.index = changeIndex{}
 	t.buf = t.buf[:0]
 	t.authorSearchBytes = 0
+	t.holds = holdSearch{}
 	t.ownerCandidates = 0
 	t.revocations = t.revocations[:0]
 	t.charges = t.charges[:0]

@@ -429,6 +429,46 @@ func TestImport_ErasedRequester(t *testing.T) {
 	})
 }
 
+// TestExport_DeletedBot: after a move, what a deleted bot has said in its direct
+// room is still erased with the user, also if that user was deleted before.
+func TestExport_DeletedBot(t *testing.T) {
+	heavy.OrRace(t)
+	for _, deletedUsers := range [][]string{{"bot"}, {"bot", "ann"}} {
+		synctest.Test(t, func(t *testing.T) {
+			ctx := t.Context()
+			s := newShop(t, newCluster(t, 1))
+			must.Get(s.app.CreateAccount(ctx, &adminpb.CreateAccountRequest{Name: "bot", Kind: chatpb.AccountKind_ACCOUNT_KIND_BOT}))
+			room := must.Get(s.Client("ann").Send(ctx, client.ToUser("bot"), client.Draft{Text: "hello"})).RoomID
+			must.Get(s.app.SetRecordKeeping(ctx, &adminpb.SetRecordKeepingRequest{RoomId: room, KeepVersions: new(true)}))
+			s.post("bot", client.ToRoom(room), "your address")
+			for _, user := range deletedUsers {
+				must.Get(s.app.DeleteAccount(ctx, &adminpb.DeleteAccountRequest{User: user}))
+			}
+
+			name, _ := s.export(exporter.Options{})
+			target := newCluster(t, 1)
+			importFile(t, target, name)
+			moved := shop{Cluster: target, t: t, app: target.Leader().Admin()}
+			_, content := moved.export(exporter.Options{})
+			assert.Contains(t, content, "your address")
+
+			if len(deletedUsers) == 1 {
+				must.Get(moved.app.DeleteAccount(ctx, &adminpb.DeleteAccountRequest{User: "ann", Erase: true}))
+			} else {
+				for _, r := range must.Get(moved.app.ListRooms(ctx, &adminpb.ListRoomsRequest{})).Rooms {
+					if r.Kind == chatpb.RoomKind_ROOM_KIND_DIRECT {
+						erase := &adminpb.DeleteMessagesRequest{RoomId: r.Id, Seqs: []uint64{1}, EraseDeletedSenders: true}
+						must.Get(moved.app.DeleteMessages(ctx, erase))
+					}
+				}
+			}
+			time.Sleep(10 * time.Second)
+			_, content = moved.export(exporter.Options{})
+			assert.NotContains(t, content, "your address")
+		})
+	}
+}
+
 // TestImport_Interrupted: at no point of an import does a user read what the
 // source has hidden.
 func TestImport_Interrupted(t *testing.T) {
