@@ -208,16 +208,42 @@ func (t *tx) adminDeleteRoom(c *AdminDeleteRoom) *Result {
 
 // adminDeleteMessages deletes any messages. It can also erase their deleted
 // senders, whose names adminDeleteAccount may have forgotten.
+//
+// A sink may fail at a message that has expired or lost its room. So the command
+// also deletes a message that is stored only for sinks.
 func (t *tx) adminDeleteMessages(c *AdminDeleteMessages) *Result {
-	return t.deleteEach(c.Room, c.Seqs, func(seq uint64) (*openedMessage, *Result) {
+	if len(c.Seqs) == 0 || len(c.Seqs) > MaxDelete {
+		return invalidCount("seqs", MaxDelete)
+	}
+	eraseSender := func(m *fsmpb.Message) (rejection *Result) {
+		if c.EraseDeletedSenders && m.Sender != 0 && t.activeAccount(m.Sender) == nil {
+			return t.beginErasure(m.Sender)
+		}
+		return nil
+	}
+
+	var inRoom []uint64
+	for _, seq := range c.Seqs {
+		kept := t.keptMessage(c.Room, seq)
+		if kept == nil {
+			inRoom = append(inRoom, seq)
+			continue
+		}
+		if r := eraseSender(kept); r != nil {
+			return r
+		}
+		t.deleteKeptMessage(c.Room, seq, kept)
+	}
+	if len(inRoom) == 0 {
+		return &Result{Room: c.Room}
+	}
+
+	return t.deleteEach(c.Room, inRoom, func(seq uint64) (*openedMessage, *Result) {
 		m := t.loadMessage(c.Room, seq)
-		if m == nil || !isManaged(m.parent) {
+		if m == nil || (!isManaged(m.parent) && !lastSinkEvent(m.Message).After(t.keepsAfter())) {
 			return nil, newRejection(fsmpb.Reason_REASON_NO_SUCH_MESSAGE)
 		}
-		if c.EraseDeletedSenders && m.Sender != 0 && t.activeAccount(m.Sender) == nil {
-			return m, t.beginErasure(m.Sender)
-		}
-		return m, nil
+		return m, eraseSender(m.Message)
 	})
 }
 

@@ -72,13 +72,16 @@ func (v *View) messageForSinks(room, seq uint64) *fsmpb.Message {
 }
 
 // eraseKeptMessage deletes a kept message that an erased account has sent or
-// requested, and tells the sinks. It ignores any other message.
+// requested. It ignores any other message.
 func (t *tx) eraseKeptMessage(room, seq, account uint64) {
 	m := t.keptMessage(room, seq)
-	if m == nil || (m.Sender != account && t.erasedWith(t.parentOf(t.room(room)), m) != account) {
-		return
+	if m != nil && (m.Sender == account || t.erasedWith(t.parentOf(t.room(room)), m) == account) {
+		t.deleteKeptMessage(room, seq, m)
 	}
+}
 
+// deleteKeptMessage removes the content of a kept message, and tells the sinks.
+func (t *tx) deleteKeptMessage(room, seq uint64, m *fsmpb.Message) {
 	charged := messageCharge(m)
 	t.removeVersions(room, seq, m)
 	if m.DeleteTimeMs == 0 {

@@ -6,7 +6,9 @@ import (
 	"testing"
 
 	"github.com/alecthomas/assert/v2"
+	"google.golang.org/protobuf/proto"
 
+	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/dev/must"
 	"example.com/chat/internal/dev/randomized"
@@ -128,6 +130,35 @@ func TestTrimRoom_KeepsForSinks(t *testing.T) {
 		assert.Zero(h.t, h.countRecords(keyKeptMessage))
 		assert.Equal(h.t, fileQueued, h.newView().file(file).Status)
 	})
+}
+
+// An operator can delete a message at which a sink fails, although members have
+// already lost it.
+func TestAdminDeleteMessages_StoredForSinks(t *testing.T) {
+	for name, remove := range map[string]func(room uint64) proto.Message{
+		"deleted": func(room uint64) proto.Message { return &AdminDeleteRoom{Room: room} },
+		"expired": func(room uint64) proto.Message { return &TrimRoom{Room: room, FirstSeq: 3} },
+	} {
+		t.Run(name, func(t *testing.T) {
+			atLevels(t, 4, func(h *harness, hasLevel bool) {
+				ada := h.addUser("ada")
+				room := h.mustApply(ada, &CreateRoom{Name: "room"}).Room
+				h.addSink("sink")
+				h.mustApply(ada, &SendMessage{Target: ToRoom(room), Text: "poison"})
+				h.mustApply(ada, &SendMessage{Target: ToRoom(room), Text: "stays"})
+				h.mustApply(Actor{}, remove(room))
+
+				deletion := &AdminDeleteMessages{Room: room, Seqs: []uint64{1}}
+				if hasLevel {
+					h.mustApply(Actor{}, deletion)
+					h.checkUsage()
+					assert.Equal(h.t, []string{"", "stays", `1 changed to ""`}, describeMessages(h.takeEvents("sink")))
+					h.cleanRooms()
+				}
+				h.checkRejected(Actor{}, nil, deletion, chaterr.ErrNoSuchMessage)
+			})
+		})
+	}
 }
 
 // TestSinkEvents_Complete applies random commands, with cleanups at any time, while

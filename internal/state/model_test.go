@@ -585,6 +585,9 @@ func TestModel(t *testing.T) {
 			if m.namesFileOfDeletedRoom(payload) {
 				continue // the same
 			}
+			if p, ok := payload.(*AdminDeleteMessages); ok && m.mayBeStoredForSinks(p.Room, p.Seqs[0]) {
+				continue // nor when the sinks release a message
+			}
 			if m.mayEraseHeldAccount(payload) {
 				continue
 			}

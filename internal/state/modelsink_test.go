@@ -44,6 +44,13 @@ func (m *model) changeSink(payload proto.Message) fsmpb.Reason {
 	return 0
 }
 
+// mayBeStoredForSinks reports whether a message has expired or lost its room in a
+// cluster that has had sinks.
+func (m *model) mayBeStoredForSinks(room, seq uint64) bool {
+	r := m.rooms[room]
+	return len(m.sinks) > 0 && r != nil && (r.top().deleted || seq < r.first)
+}
+
 // checkSinks checks the gaps and the new messages that wait for each sink, and
 // the IDs of the reports.
 func (m *model) checkSinks(h *harness, v *View) {
