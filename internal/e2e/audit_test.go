@@ -6,8 +6,11 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
+	"github.com/alecthomas/assert/v2"
 	"go.uber.org/zap"
+	"go.uber.org/zap/zapcore"
 	"go.uber.org/zap/zaptest/observer"
 
 	"example.com/chat/internal/dev/must"
@@ -74,5 +77,35 @@ func TestAudit_Reads(t *testing.T) {
 		expectLine("ResolveReport", "unknown")
 		expectError(t, tool.Download(ctx, "https://chat.example/files/1?token=secret", io.Discard), client.ErrNoSuchFile)
 		expectLine("ReadFile", "error:")
+	})
+}
+
+// TestAudit_Sampling gives the node a logger that samples like zap's production
+// logger. Each call still has a line, and a line counts what it omits.
+func TestAudit_Sampling(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		core, logs := observer.New(zap.InfoLevel)
+		c := chattest.New(t, 1, withLogger(zapcore.NewSamplerWithOptions(core, time.Second, 100, 100)))
+		host := c.Nodes[0].Admin()
+
+		for range 300 {
+			must.Get(host.ListRooms(t.Context(), &adminpb.ListRoomsRequest{}))
+		}
+		lines := logs.FilterMessage("an operator has called ListRooms").All()
+		assert.Equal(t, 300, len(lines))
+		assert.NotContains(t, fmt.Sprint(lines[0].ContextMap()), "omitted")
+
+		_, _ = host.ExportRooms(t.Context(), &adminpb.ExportRoomsRequest{RoomIds: make([]string, 237)})
+		_, _ = host.ImportMessages(t.Context(), &adminpb.ImportMessagesRequest{
+			Messages:     []*adminpb.ImportedMessage{{}, {}},
+			DisplayNames: map[string]string{"ann": "Ann"},
+		})
+		for method, want := range map[string]string{
+			"ExportRooms":    "map[roomIds:137]",
+			"ImportMessages": "map[displayNames:1 messages:2]",
+		} {
+			line := logs.FilterMessage("an operator has called " + method).All()[0]
+			assert.Equal(t, want, fmt.Sprint(line.ContextMap()["omitted"]))
+		}
 	})
 }

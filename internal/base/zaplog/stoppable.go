@@ -2,8 +2,10 @@ package zaplog
 
 import (
 	"errors"
+	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"go.uber.org/zap"
 	"go.uber.org/zap/zapcore"
@@ -15,6 +17,9 @@ import (
 // Raft's transport and memberlist do not wait for their goroutines, which can
 // log after a node was closed. By then the application may have closed its log,
 // and the log of a finished test panics.
+//
+// The lines of the loggers "audit" and "security" are exempt from sampling.
+// Audit lines also get a serial number, which shows any later loss.
 func Stoppable(l *zap.Logger) (_ *zap.Logger, stop func()) {
 	s := new(stopState)
 	wrap := zap.WrapCore(func(c zapcore.Core) zapcore.Core { return stoppableCore{c, s} })
@@ -28,6 +33,8 @@ func Stoppable(l *zap.Logger) (_ *zap.Logger, stop func()) {
 type stopState struct {
 	mu      sync.RWMutex // guards stopped; held for reading during each write
 	stopped bool
+
+	auditLines atomic.Uint64
 }
 
 type stoppableCore struct {
@@ -54,7 +61,17 @@ func (c stoppableCore) Write(e zapcore.Entry, fields []zap.Field) error {
 	if c.state.stopped {
 		return nil
 	}
-	checked := c.Core.Check(e, nil)
+
+	var checked *zapcore.CheckedEntry
+	switch {
+	case isFrom(e, "audit"):
+		checked = checkUnsampled(c.Core, e)
+		fields = append(slices.Clip(fields), zap.Uint64("serial", c.state.auditLines.Add(1)))
+	case isFrom(e, "security"):
+		checked = checkUnsampled(c.Core, e)
+	default:
+		checked = c.Core.Check(e, nil)
+	}
 	if checked == nil {
 		return nil
 	}

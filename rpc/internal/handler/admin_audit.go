@@ -47,7 +47,7 @@ var auditedStrings = []protoreflect.Name{
 	"report_id", "room_id", "room_ids", "room_key", "room_name", "sender", "source_id", "user",
 }
 
-// These limits keep the line for an invalid request short.
+// These limits keep a line short.
 const maxAuditedChars, maxAuditedElements = 256, 100
 
 // audit writes a call to the audit log if an operator has made it. req is nil
@@ -63,15 +63,16 @@ func (s *Service) audit(ctx context.Context, method string, req any, err error) 
 		key = "operator" // as in the lines for changes of the servers
 	}
 	text := []byte("{}")
+	omitted := omissions{}
 	if m, ok := req.(proto.Message); ok {
-		if redacted, err := protojson.Marshal(redact(m.ProtoReflect()).Interface()); err == nil {
+		if redacted, err := protojson.Marshal(omitted.redact(m.ProtoReflect(), "").Interface()); err == nil {
 			text = redacted
 		}
 	}
 
 	s.options.Logger.Named("audit").Info("an operator has called "+path.Base(method),
 		zap.String(key, caller.name), zap.String("address", caller.address), zap.Time("started", caller.started),
-		zap.Reflect("request", json.RawMessage(text)), zap.Error(err))
+		zap.Reflect("request", json.RawMessage(text)), omitted.toField(), zap.Error(err))
 }
 
 // isApplicationTraffic reports whether the application runs its own rooms, in
@@ -88,27 +89,47 @@ func (s *Service) withOperator(ctx context.Context, name string) context.Context
 	return context.WithValue(ctx, adminCallerKey{}, c)
 }
 
-// redact returns the parts of a request that may be in the log.
-func redact(m protoreflect.Message) protoreflect.Message {
+// omissions counts the elements of lists and maps that a line omits, by the path
+// of their field in the JSON of the request.
+type omissions map[string]int
+
+func (o omissions) toField() zap.Field {
+	if len(o) == 0 {
+		return zap.Skip()
+	}
+	return zap.Reflect("omitted", map[string]int(o))
+}
+
+// redact returns the parts of a request that may be in the log. prefix is the
+// path of m.
+func (o omissions) redact(m protoreflect.Message, prefix string) protoreflect.Message {
 	out := m.New()
 	for f, v := range m.Range {
+		name := prefix + f.JSONName()
+		isBytes := f.Kind() == protoreflect.BytesKind
 		switch {
-		case f.IsMap(), f.Kind() == protoreflect.BytesKind, f.IsList() && f.Message() != nil:
+		case f.IsMap():
+			o[name] = v.Map().Len()
+		case f.IsList() && (f.Message() != nil || isBytes):
+			o[name] = v.List().Len()
 		case f.IsList():
 			for i := range min(v.List().Len(), maxAuditedElements) {
-				out.Mutable(f).List().Append(redactValue(f, v.List().Get(i)))
+				out.Mutable(f).List().Append(redactScalar(f, v.List().Get(i)))
 			}
-		default:
-			out.Set(f, redactValue(f, v))
+			if rest := v.List().Len() - maxAuditedElements; rest > 0 {
+				o[name] = rest
+			}
+		case f.Message() != nil:
+			out.Set(f, protoreflect.ValueOfMessage(o.redact(v.Message(), name+".")))
+		case !isBytes:
+			out.Set(f, redactScalar(f, v))
 		}
 	}
 	return out
 }
 
-func redactValue(f protoreflect.FieldDescriptor, v protoreflect.Value) protoreflect.Value {
+func redactScalar(f protoreflect.FieldDescriptor, v protoreflect.Value) protoreflect.Value {
 	switch {
-	case f.Message() != nil:
-		return protoreflect.ValueOfMessage(redact(v.Message()))
 	case f.Kind() != protoreflect.StringKind:
 		return v
 	case slices.Contains(auditedStrings, f.Name()), f.Name() == "uri" && isFileURI(v.String()):
