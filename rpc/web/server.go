@@ -204,6 +204,9 @@ func newServer(handler http.Handler) *http.Server {
 		MaxHeaderBytes:    16 << 10,
 		ReadHeaderTimeout: 10 * time.Second,
 		WriteTimeout:      responseTimeout,
+		// Firefox gives a saved file the highest priority, so a few downloads
+		// would push all other requests of their connection aside.
+		DisableClientPriority: true,
 		HTTP2: &http.HTTP2Config{
 			MaxConcurrentStreams: 100,
 			MaxReadFrameSize:     16 << 10,
