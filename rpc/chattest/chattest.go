@@ -146,6 +146,7 @@ type Option func(*options)
 type options struct {
 	changeOptions []func(i int, o *chat.Options)
 	newServer     func(*chat.Node) *grpc.Server
+	register      func(*Node) // adds chat to the server of a node
 	loginOption   func(user string) client.Option
 	clientOptions []client.Option
 	logToTest     bool
@@ -161,8 +162,9 @@ func WithOptions(f func(i int, o *chat.Options)) Option {
 
 // WithServer calls f at each start of a node to create its gRPC server, for
 // example with the interceptors, limits and services of the application. f must
-// not call [chat.Node.Register], because the cluster does that afterwards. The
-// default is a server without options.
+// not call [chat.Node.Register], because the cluster does that afterwards. If
+// the application calls [chat.Node.RegisterAdmin], f should too. The default is
+// a server without options.
 func WithServer(f func(*chat.Node) *grpc.Server) Option {
 	return func(o *options) { o.newServer = f }
 }
@@ -214,6 +216,7 @@ func Start(t testing.TB, n int, opts ...Option) *Cluster {
 		goroutineTimeout: 30 * time.Second,
 	}
 
+	c.options.register = func(n *Node) { n.Register(n.server) }
 	for _, o := range opts {
 		o(&c.options)
 	}
@@ -299,7 +302,7 @@ func (n *Node) createAndStart() {
 	n.knobs.FirstStart = false
 
 	n.server = n.cluster.options.newServer(n.Node)
-	n.Register(n.server)
+	n.cluster.options.register(n)
 	lis := n.cluster.net.Listen(n.Addr)
 	server := n.server
 	go func() { _ = server.Serve(lis) }()

@@ -30,6 +30,10 @@ const gracefulStopTimeout = time.Minute
 //
 //   - three nodes in one process form a cluster through the servers of the
 //     application,
+//   - the server's limits allow chat's largest messages,
+//   - the interceptors keep the context, chat's metadata and the codes of its
+//     errors, and give streams no short timeout,
+//   - a host key works, if the server has [chat.Node.RegisterAdmin],
 //   - a caller without credentials cannot list rooms,
 //   - users on different nodes receive each other's messages, once and in
 //     order, while the leader is killed and restarted,
@@ -45,9 +49,15 @@ func TestHost(t testing.TB, opts ...Option) {
 	before := describeProcess(t)
 	stopCapture := captureOutput(t)
 
-	c := Start(t, 3, opts...)
+	in := &inspector{mistakes: map[string]bool{}}
+	defer in.report(t) // also after Fatal, whose cause it may know
+
+	c := Start(t, 3, append(slices.Clip(opts), func(o *options) { o.register = in.register })...)
+	checkLimits(c)
 	waitReady(c)
 	checkMessaging(c)
+	checkErrors(c, c.Client("user1"))
+	checkHostKey(c)
 	checkDrain(c)
 
 	if now := describeProcess(t); now != before {

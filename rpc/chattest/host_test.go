@@ -127,6 +127,19 @@ func (f *failingTB) Fatalf(format string, args ...any) {
 	panic(f)
 }
 
+// failuresOfHost returns what TestHost reports.
+func failuresOfHost(t *testing.T, opts ...Option) (failures string) {
+	f := &failingTB{TB: t}
+	defer func() {
+		if p := recover(); p != nil && p != any(f) {
+			panic(p)
+		}
+		failures = f.failures
+	}()
+	TestHost(f, opts...)
+	return ""
+}
+
 // TestHost must report each of these mistakes of an application, in words that
 // name the cause.
 func TestHost_ReportsMistakes(t *testing.T) {
@@ -153,18 +166,8 @@ func TestHost_ReportsMistakes(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			defer func() { _ = os.Unsetenv("CHAT_TEST_HOST") }() // never fails
 			synctest.Test(t, func(t *testing.T) {
-				f := &failingTB{TB: t}
-				func() {
-					defer func() {
-						if p := recover(); p != nil && p != any(f) {
-							panic(p)
-						}
-					}()
-					TestHost(f, tt.opts...)
-				}()
-
-				if !strings.Contains(f.failures, tt.want) {
-					t.Errorf("got failures %q, want one with %q", f.failures, tt.want)
+				if got := failuresOfHost(t, tt.opts...); !strings.Contains(got, tt.want) {
+					t.Errorf("got failures %q, want one with %q", got, tt.want)
 				}
 			})
 		})

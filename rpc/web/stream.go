@@ -98,9 +98,11 @@ func (s *serviceMux) runStream(m grpc.StreamDesc, service any, stream callStream
 func (o Options) interceptStream(
 	service any, stream grpc.ServerStream, info *grpc.StreamServerInfo, handle grpc.StreamHandler,
 ) error {
-	return o.StreamInterceptor(service, limitingStream{stream}, info, func(service any, s grpc.ServerStream) error {
-		return handle(service, unwrappingStream{s})
+	var own grpcerr.Original
+	err := o.StreamInterceptor(service, limitingStream{stream}, info, func(service any, s grpc.ServerStream) error {
+		return own.Keep(handle(service, unwrappingStream{s}))
 	})
+	return own.Restore(err)
 }
 
 type limitingStream struct{ grpc.ServerStream }

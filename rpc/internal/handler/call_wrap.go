@@ -68,15 +68,18 @@ func (s *Service) wrapUnary(service string, desc grpc.MethodDesc, w wrappingRegi
 			}
 			markAuthenticated(ctx)
 
-			resp, err = s.runUnary(ctx, info.FullMethod, req, handle)
+			err = s.runWithRecover(info.FullMethod, func() (err error) { // a panic has an audit line too
+				resp, err = s.runUnary(ctx, info.FullMethod, req, handle)
+				return err
+			})
 			s.audit(ctx, info.FullMethod, req, err)
 			if err != nil {
 				s.pauseFailedCall(ctx, err)
 				return s.retryIfHostUser(ctx, err)
 			}
 
-			index := strconv.FormatUint(s.options.Replica.Applied(), 10)
-			return grpc.SetHeader(ctx, metadata.Pairs(indexKey, index))
+			s.sendIndex(ctx)
+			return nil
 		})
 		return resp, err
 	}
@@ -97,9 +100,13 @@ func (s *Service) wrapUnary(service string, desc grpc.MethodDesc, w wrappingRegi
 			chain = func(
 				ctx context.Context, req any, info *grpc.UnaryServerInfo, handle grpc.UnaryHandler,
 			) (any, error) {
-				next := func(ctx context.Context, req any) (any, error) { return intercept(ctx, req, info, handle) }
+				var own grpcerr.Original
+				next := func(ctx context.Context, req any) (any, error) {
+					resp, err := intercept(ctx, req, info, handle)
+					return resp, own.Keep(err)
+				}
 				resp, err := interceptWithoutSecrets(ctx, appInterceptor, req, info, next)
-				return resp, grpcerr.NameHostRejection(err)
+				return resp, grpcerr.NameHostRejection(own.Restore(err))
 			}
 		}
 
@@ -114,6 +121,15 @@ func (s *Service) wrapUnary(service string, desc grpc.MethodDesc, w wrappingRegi
 	}
 
 	return grpc.MethodDesc{MethodName: desc.MethodName, Handler: handler}
+}
+
+// sendIndex tells the client which log entry a later call needs to see the
+// result of this one. An interceptor may have sent the header already.
+func (s *Service) sendIndex(ctx context.Context) {
+	md := metadata.Pairs(indexKey, strconv.FormatUint(s.options.Replica.Applied(), 10))
+	if err := grpc.SetHeader(ctx, md); err != nil {
+		_ = grpc.SetTrailer(ctx, md) // a call that has succeeded must not fail on its metadata
+	}
 }
 
 // startSpan begins the span of a unary call. The methods that clients poll for

@@ -8,9 +8,11 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/base/grpcerr"
 	"example.com/chat/internal/base/stack"
 	"example.com/chat/internal/peer/nodeinfo"
 	"example.com/chat/rpc/internal/guard"
+	"example.com/chat/rpc/internal/httpcall"
 )
 
 // serversKey is the key of the trailer metadata with the addresses of the
@@ -24,7 +26,7 @@ func (s *Service) wrapStream(service string, desc grpc.StreamDesc, authorize aut
 		if !desc.ClientStreams { // an idle Connect stream would keep the large stack
 			stack.Grow()
 		}
-		return s.handleCall(stream.Context(), method, func() error {
+		err := s.handleCall(stream.Context(), method, func() error {
 			authorizeStream := func(req any) (grpc.ServerStream, error) {
 				ctx, err := authorize(stream.Context(), method, req)
 				if err != nil {
@@ -51,6 +53,11 @@ func (s *Service) wrapStream(service string, desc grpc.StreamDesc, authorize aut
 			}
 			return s.hideNotMember(wrapped.Context(), err)
 		})
+
+		if _, isHTTP := httpcall.From[httpcall.HTTPCall](stream.Context()); err != nil && !isHTTP {
+			stream.SetTrailer(grpcerr.ToTrailer(err))
+		}
+		return err
 	}
 	return desc
 }
