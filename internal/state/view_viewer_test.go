@@ -194,6 +194,7 @@ func BenchmarkViewer_Sees(b *testing.B) {
 		}
 	})
 	b.Run("both have many", func(b *testing.B) {
+		check(b, users[1]) // loads the lists
 		for b.Loop() {
 			check(b, users[1])
 		}
