@@ -398,7 +398,7 @@ func (s accountService) UpdateAccount(
 		DisplayName:       r.DisplayName,
 		AvatarUri:         r.AvatarUri,
 		Data:              r.Data,
-		ByApplication:     byApplication(ctx),
+		ByApplication:     isPrivileged(ctx),
 		HostUser:          s.options.Authenticator != nil,
 		HidePresence:      r.HidePresence,
 		HideReadMarkers:   r.HideReadMarkers,

@@ -50,7 +50,7 @@ const maxActionBytes = maxSubscribeBytes
 
 // authorizeByHook asks the application whether the caller may make a call, and
 // creates the account of the user whom the call names. The application is not
-// asked about its own calls.
+// asked about its own calls, unless it relays them for a user.
 //
 // The handler must use the returned context. If the application rejects a
 // change, authorizeByHook usually returns no error. The context then carries
@@ -67,7 +67,7 @@ func (s *Service) authorizeByHook(ctx context.Context, method string, req any) (
 	}
 
 	hasHooks := s.options.Authorizer != nil || s.options.BeforeCommit != nil
-	if byApplication(ctx) || !hasHooks {
+	if isPrivileged(ctx) || !hasHooks {
 		if _, err := s.findRequestedRoom(ctx, req); err != nil { // only for its wait
 			return nil, err
 		}
@@ -270,7 +270,7 @@ func (s *Service) propose(ctx context.Context, c *state.Command) (*state.Result,
 
 // proposeChecked is proposeCommand with a rule for users that the state does not
 // enforce. check reads the newest state, and returns an error to reject the
-// call. The rule does not apply to the application.
+// call. The rule does not apply to privileged calls.
 //
 // The state may have changed since an earlier attempt passed the check. So a
 // rejection takes the same path as one by the application, on which a retry
@@ -279,7 +279,7 @@ func (s *Service) proposeChecked(
 	ctx context.Context, operationID string, payload proto.Message, check func(*state.View) error,
 ) error {
 	var rejection error
-	if !byApplication(ctx) && !isRejectedRetry(ctx) {
+	if !isPrivileged(ctx) && !isRejectedRetry(ctx) {
 		if err := s.waitLinearizable(ctx); err != nil {
 			return err
 		}

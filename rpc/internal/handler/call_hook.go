@@ -28,7 +28,7 @@ func (s *Service) callHook(ctx context.Context, hook string, a Action, f func(co
 	defer span.End(nil) // a rejection is not a failure of the hook
 
 	account := callerFromContext(ctx).Account
-	if byApplication(ctx) || account == 0 {
+	if isPrivileged(ctx) || account == 0 {
 		return s.runHook(ctx, hook, a, f)
 	}
 

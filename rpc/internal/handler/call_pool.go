@@ -41,12 +41,12 @@ func queueKey(ctx context.Context) uint64 {
 	return cmp.Or(c.Pool, c.Account)
 }
 
-// setLimits writes into commands which limits apply to their caller. The
-// application is exempt from the limits of accounts. All customers of a bot
+// setLimits writes into commands which limits apply to their caller. A
+// privileged call is exempt from the limits of accounts. All customers of a bot
 // share its account, so the rate limits of a bot count for each room.
 func (s *Service) setLimits(ctx context.Context, commands ...*state.Command) {
 	caller := rateKey(ctx)
-	privileged := byApplication(ctx)
+	privileged := isPrivileged(ctx)
 	isBot := false
 	if !privileged && caller.Account != 0 {
 		// Without a state, the proposal fails too.

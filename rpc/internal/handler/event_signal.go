@@ -62,10 +62,10 @@ func checkSignal(r *chatpb.SendSignalRequest) error {
 }
 
 // takeSignalRate counts a signal against the rate limit of the caller, or
-// returns a [chaterr.RateError]. The rate limit does not apply to the
-// application.
+// returns a [chaterr.RateError]. The rate limit does not apply to
+// privileged calls.
 func (s *Service) takeSignalRate(ctx context.Context) error {
-	if byApplication(ctx) {
+	if isPrivileged(ctx) {
 		return nil
 	}
 	return s.signalRates.Take(rateKey(ctx), 1)

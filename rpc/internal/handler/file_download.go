@@ -149,7 +149,7 @@ func newDownloadAction(f state.File) Action {
 func (s *Service) askAboutFile(
 	ctx context.Context, f state.File, authorizer func(context.Context, Action) error, a Action,
 ) error {
-	if byApplication(ctx) || authorizer == nil {
+	if isPrivileged(ctx) || authorizer == nil {
 		return nil
 	}
 

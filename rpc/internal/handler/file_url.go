@@ -217,7 +217,7 @@ func (s *Service) signFileURLs(ctx context.Context, files []state.File) (urls []
 // newFileGrant returns the grant for a file that the caller may download.
 func (s *Service) newFileGrant(ctx context.Context, f state.File) (fileGrant, error) {
 	asksAuthorizer := false
-	if !byApplication(ctx) && s.options.Authorizer != nil {
+	if !isPrivileged(ctx) && s.options.Authorizer != nil {
 		err := s.authorizeDownload(ctx, f, s.tryWithoutValues)
 		if err != nil && !errors.Is(err, errNeedsValues) {
 			return fileGrant{}, err

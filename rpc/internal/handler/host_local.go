@@ -165,3 +165,11 @@ func byApplication(ctx context.Context) bool {
 	_, ok := localUser(ctx)
 	return ok
 }
+
+// isPrivileged reports whether a call skips the hooks, the limits and the rules
+// for what users may store. The application's calls do, except those that it
+// makes as a user with client.WithUserLimits.
+func isPrivileged(ctx context.Context) bool {
+	user, isLocal := localUser(ctx)
+	return isLocal && (user == "" || !requester.CallHasUserLimits(ctx))
+}

@@ -35,7 +35,7 @@ func cleanCall(ctx context.Context, req any) {
 	}
 
 	// A list that is too long was not cleaned, so it must remain too long.
-	if n := len(*attachments); n > 0 && n <= state.MaxAttachments && !byApplication(ctx) {
+	if n := len(*attachments); n > 0 && n <= state.MaxAttachments && !isPrivileged(ctx) {
 		*attachments = slices.DeleteFunc(*attachments, looksLikePreview)
 	}
 }

@@ -387,7 +387,7 @@ func (s messageService) DeleteMessages(
 		return nil, err
 	}
 
-	command := &state.DeleteMessages{Room: id, Seqs: r.Seqs, ByApplication: byApplication(ctx)}
+	command := &state.DeleteMessages{Room: id, Seqs: r.Seqs, ByApplication: isPrivileged(ctx)}
 	_, err = s.proposeCommand(ctx, r.OperationId, command)
 	return &chatpb.DeleteMessagesResponse{}, err
 }
