@@ -41,11 +41,17 @@ log = logging.getLogger("chat")
 
 
 class Rejected(Exception):
-    """An error that no retry cures. Its reason is a word such as NAME_TAKEN."""
+    """An error that no retry cures. Its reason is a word such as NAME_TAKEN.
 
-    def __init__(self, reason, message):
+    If the application has rejected the call, details can contain its own "reason"
+    and "metadata", and delay is the time in seconds that it asks the user to wait.
+    """
+
+    def __init__(self, reason: str, message: str, details: dict, delay: float):
         super().__init__(f"{reason}: {message}")
         self.reason = reason
+        self.details = details
+        self.delay = delay
 
 
 class _Temporary(Exception):
@@ -179,17 +185,23 @@ def _parse_error(response):
     """Returns the exception for a response with an HTTP error."""
     try:
         status = json.load(response)
-        details = {detail["type"]: detail.get("debug", {}) for detail in status["details"]}
-        reason = details["google.rpc.ErrorInfo"]["reason"]
+        infos = _find_details(status, "google.rpc.ErrorInfo")
+        reason = {info.get("domain"): info for info in infos}["chat"]["reason"]
     except (ValueError, KeyError, TypeError):  # no reason, as in the error of a proxy
         return _Temporary(str(response), 0)
 
     message = status.get("message", "")
-    if reason not in TEMPORARY_REASONS:
-        return Rejected(reason, message)
+    retry = next(iter(_find_details(status, "google.rpc.RetryInfo")), {})
+    delay = float(retry.get("retryDelay", "0s").rstrip("s"))
+    if reason in TEMPORARY_REASONS:
+        return _Temporary(f"{reason}: {message}", delay)
 
-    delay = details.get("google.rpc.RetryInfo", {}).get("retryDelay", "0s")
-    return _Temporary(f"{reason}: {message}", float(delay.rstrip("s")))
+    own = next((info for info in infos if info.get("domain") != "chat"), {})
+    return Rejected(reason, message, own, delay)
+
+
+def _find_details(status: dict, type_name: str) -> list:
+    return [d.get("debug", {}) for d in status["details"] if d["type"] == type_name]
 
 
 def _back_off(url, error, delay):

@@ -9,6 +9,7 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"net/http/httptest"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -28,6 +29,7 @@ import (
 	"example.com/chat/internal/dev/randomized"
 	"example.com/chat/membership/cluster"
 	"example.com/chat/rpc/admin"
+	"example.com/chat/rpc/adminpb"
 	"example.com/chat/rpc/chatpb"
 	"example.com/chat/rpc/chattest"
 	"example.com/chat/rpc/client"
@@ -44,11 +46,36 @@ var hookFailures = []error{
 	status.Error(codes.Unavailable, databaseAddress+" is down"),
 	status.Error(codes.Unknown, databaseAddress+" is confused"),
 	status.Error(codes.ResourceExhausted, databaseAddress+" has too many connections"),
+	status.Error(codes.NotFound, databaseAddress+" has no such table"),
+	status.Error(codes.FailedPrecondition, databaseAddress+" needs an index"),
+	status.Error(codes.Unimplemented, databaseAddress+" is too old"),
+	fmt.Errorf("read orders: %w", status.Error(codes.PermissionDenied, databaseAddress+" denies access")),
+	fmt.Errorf("read orders: %w", status.Error(codes.Unauthenticated, databaseAddress+" needs a new key")),
+	errors.Join(status.Error(codes.InvalidArgument, databaseAddress+" cannot parse the query")),
+	libraryError{status.Error(codes.PermissionDenied, databaseAddress+" denies access")},
+	errPanics,
+}
+
+// libraryError is the error of a client library that adds to a status.
+type libraryError struct{ error }
+
+func (e libraryError) GRPCStatus() *status.Status { return status.Convert(e.error) }
+func (e libraryError) Unwrap() error              { return e.error }
+
+// errPanics stands for a panic; see returnOrPanic.
+var errPanics = errors.New("no rows from " + databaseAddress)
+
+func returnOrPanic(err error) error {
+	if errors.Is(err, errPanics) {
+		panic(err)
+	}
+	return err
 }
 
 // withHooks gives the nodes of a shop all hooks. Each returns what decide
 // returns for its name, and for its action if it has one.
-func withHooks(hasBatch bool, decide func(hook string, a chat.Action) error) chattest.Option {
+func withHooks(hasBatch bool, decideOrFail func(hook string, a chat.Action) error) chattest.Option {
+	decide := func(hook string, a chat.Action) error { return returnOrPanic(decideOrFail(hook, a)) }
 	return chattest.WithOptions(func(_ int, o *chat.Options) {
 		o.Authenticator = func(ctx context.Context) (chat.Identity, error) {
 			if err := decide("Authenticator", chat.Action{}); err != nil {
@@ -68,7 +95,7 @@ func withHooks(hasBatch bool, decide func(hook string, a chat.Action) error) cha
 		o.BatchAuthorizer = func(_ context.Context, actions []chat.Action) (allowed []bool, _ error) {
 			for _, a := range actions {
 				err := decide("BatchAuthorizer", a)
-				if err != nil && !errors.Is(err, client.ErrNotAllowed) {
+				if err != nil && !errors.Is(err, errOnlyForAnn) {
 					return nil, err
 				}
 				allowed = append(allowed, err == nil)
@@ -104,9 +131,18 @@ func TestHookFailure_HidesText(t *testing.T) {
 			o.PublicDirectory = true
 		}))
 		must.Get(c.Nodes[0].Admin().EnsureRoom(t.Context(), admin.Room{Key: "order", Members: []string{"ann"}}))
+		passedOn := errorsOfChat(t)
 
 		for hook, call := range calls {
-			for _, failure = range hookFailures {
+			failures := slices.Concat(hookFailures, passedOn)
+			if hook != "Authenticator" {
+				failures = append(failures, status.Error(codes.Unauthenticated, databaseAddress+" needs a new key"))
+			}
+			if hook != "BeforeCommit" {
+				failures = append(failures, status.Error(codes.InvalidArgument, databaseAddress+" cannot parse the query"))
+			}
+
+			for _, failure = range failures {
 				failingHook = hook
 				r := httptest.NewRequest("POST", "https://shop.example/chat/raftchat.v1."+call[0], strings.NewReader(call[1]))
 				r.Header.Set("Content-Type", "application/json")
@@ -126,6 +162,73 @@ func TestHookFailure_HidesText(t *testing.T) {
 	})
 }
 
+// errorsOfChat returns errors that a hook can get from its own calls of chat.
+// They are about the hook's account, and not about the user.
+func errorsOfChat(t *testing.T) []error {
+	t.Helper()
+	ctx := t.Context()
+	c := chattest.New(t, 1, chattest.WithOptions(func(_ int, o *chat.Options) {
+		o.BeforeCommit = func(context.Context, chat.Action, *client.Draft) error { return chat.Reject("muted") }
+	}))
+	auditor := c.Client("auditor")
+	send := func(to client.Target) error { return errorOf(auditor.Send(ctx, to, client.Draft{Text: "hi"})) }
+
+	missing := send(client.ToKey("audit"))
+	expectError(t, missing, client.ErrNoSuchRoom)
+	denied := send(client.ToUser("auditor"))
+	expectError(t, denied, client.ErrNotAllowed)
+	stranger := firstError(c.Dial().Rooms(ctx))
+	expectError(t, stranger, client.ErrUnauthenticated)
+
+	events := must.Get(auditor.Subscribe(ctx, client.SubscribeOptions{}))
+	must.Do(auditor.Logout(ctx))
+	loggedOut := errorOf(events.Next(ctx))
+	expectError(t, loggedOut, client.ErrUnauthenticated)
+
+	return []error{
+		missing, denied, stranger, loggedOut,
+		fmt.Errorf("audit: %w", denied),
+		status.Convert(denied).Err(), // as from a generated client
+		client.ErrNoSuchRoom,
+	}
+}
+
+// TestHookFailure_AlwaysPanics: a hook that panics in each call gets one line
+// a minute in the log, with its stack, and leaves no goroutines behind.
+func TestHookFailure_AlwaysPanics(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var panics atomic.Int64
+		core, logs := observer.New(zap.WarnLevel)
+		c := newHostCluster(t, 1, chattest.WithOptions(func(_ int, o *chat.Options) {
+			o.Logger = zap.New(core)
+			o.BeforeCommit = func(context.Context, chat.Action, *client.Draft) error {
+				panics.Add(1)
+				return returnOrPanic(errPanics)
+			}
+		}))
+		ann := c.Client("ann")
+		sendFor := func(d time.Duration) (goroutines int) {
+			for start := time.Now(); time.Since(start) < d; time.Sleep(time.Second) {
+				expectError(t, errorOf(ann.Send(t.Context(), client.ToUser("ann"), client.Draft{Text: "hi"})), client.ErrUnknownOutcome)
+			}
+			synctest.Wait()
+			return runtime.NumGoroutine()
+		}
+
+		before := sendFor(time.Minute)
+		after := sendFor(9 * time.Minute)
+		assert.True(t, panics.Load() > 100, "%d panics", panics.Load())
+		assert.True(t, after < before+50, "%d goroutines have become %d", before, after)
+
+		lines := logs.FilterField(zap.String("hook", "BeforeCommit")).All()
+		assert.True(t, len(lines) > 0 && logs.Len() <= 15, "got %d lines: %v", logs.Len(), logs.All())
+		assert.Contains(t, fmt.Sprint(lines[0].ContextMap()), "returnOrPanic")
+		assert.True(t, slices.ContainsFunc(c.Nodes[0].Status().Findings, func(f cluster.Finding) bool {
+			return f.Code == cluster.HookFails
+		}))
+	})
+}
+
 // TestHookFailure_Rejections: each explicit form of a rejection hides its room
 // at once, and gives the user its text once.
 func TestHookFailure_Rejections(t *testing.T) {
@@ -136,7 +239,7 @@ func TestHookFailure_Rejections(t *testing.T) {
 		{chat.Reject("closed"), "not allowed: closed"},
 		{fmt.Errorf("check %s: %w", databaseAddress, chat.Reject("closed")), "not allowed: closed"},
 		{fmt.Errorf("%w: closed", client.ErrNotAllowed), "not allowed: closed"},
-		{status.Error(codes.FailedPrecondition, "closed"), "closed"},
+		{status.Error(codes.PermissionDenied, "closed"), "closed"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			c := chattest.New(t, 1, chattest.WithLogin(withHostToken), withHooks(false, func(_ string, a chat.Action) error {
@@ -214,8 +317,8 @@ func TestHookFailure_OneRoom(t *testing.T) {
 }
 
 // TestHookFailure_Random lets each hook, a sink and the receiver of a webhook
-// fail at random moments. Afterwards, everybody has what a run without failures
-// has.
+// fail at random moments, while rooms are deleted and messages expire.
+// Afterwards, everybody has what a run without failures has.
 func TestHookFailure_Random(t *testing.T) {
 	randomized.Run(t, randomized.Seeds{Count: 4}, func(t *testing.T, seed uint64) {
 		var want, got map[string][]string
@@ -231,6 +334,8 @@ func TestHookFailure_Random(t *testing.T) {
 
 // flakyShop is an application whose parts fail at random.
 type flakyShop struct {
+	start time.Time
+
 	mu       sync.Mutex // guards the fields below
 	outages  map[string]outage
 	failures int
@@ -238,8 +343,9 @@ type flakyShop struct {
 }
 
 type outage struct {
-	end time.Time
-	err error
+	end    time.Time
+	err    error
+	status int // of the receiver
 }
 
 // failure returns the error of a part that is down, or nil.
@@ -255,13 +361,24 @@ func (s *flakyShop) failure(part string) error {
 
 func (s *flakyShop) breakRandomPart(r *rand.Rand) {
 	parts := []string{"Authenticator", "Authorizer", "BatchAuthorizer", "BeforeCommit", "LookupUser", "sink", "receiver"}
+	statuses := []int{400, 401, 403, 404, 409, 413, 422, 429, 500, 503}
 	durations := []time.Duration{time.Second, 5 * time.Second, 70 * time.Second, 10 * time.Minute}
 
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.outages[parts[r.IntN(len(parts))]] = outage{
-		end: time.Now().Add(durations[r.IntN(len(durations))]),
-		err: hookFailures[r.IntN(len(hookFailures))],
+	part := parts[r.IntN(len(parts))]
+	if part == "receiver" && time.Since(s.outages[part].end) < 2*time.Minute {
+		return // a webhook outlasts ten minutes of 4xx, but not any number of them in a row
+	}
+
+	if time.Since(s.start) > 10*time.Minute { // calls wait for hooks, and even fake time costs CPU
+		durations = durations[:3]
+	}
+
+	s.outages[part] = outage{
+		end:    time.Now().Add(durations[r.IntN(len(durations))]),
+		err:    hookFailures[r.IntN(len(hookFailures))],
+		status: statuses[r.IntN(len(statuses))],
 	}
 }
 
@@ -273,13 +390,15 @@ func (s *flakyShop) record(who, text string) {
 	}
 }
 
+var errOnlyForAnn = chat.Reject("only for ann")
+
 // decide is each hook. It denies the room "secret" to bob and eve.
 func (s *flakyShop) decide(hook string, a chat.Action) error {
 	if err := s.failure(hook); err != nil {
 		return err
 	}
 	if a.RoomKey == "secret" && a.User != "ann" {
-		return chat.Reject("only for ann")
+		return errOnlyForAnn
 	}
 	return nil
 }
@@ -288,7 +407,7 @@ func (s *flakyShop) decide(hook string, a chat.Action) error {
 func (s *flakyShop) deliver(ctx context.Context, node *chat.Node, events []chat.Event) error {
 	for _, e := range events {
 		if err := s.failure("sink"); err != nil {
-			return err
+			return returnOrPanic(err)
 		}
 		for r, err := range node.Recipients(ctx, e) {
 			if err != nil {
@@ -303,13 +422,22 @@ func (s *flakyShop) deliver(ctx context.Context, node *chat.Node, events []chat.
 	return nil
 }
 
-// RoundTrip is the receiver of a webhook. It passes questions on to a service,
-// and responds with 500 while that is down.
+// RoundTrip is the receiver of a webhook. It passes on the status of a service
+// that is down. Only questions need that service, unless its status blames the
+// content: to reject only some messages in that way means to skip them.
 func (s *flakyShop) RoundTrip(r *http.Request) (*http.Response, error) {
 	body := must.Get(io.ReadAll(r.Body))
 	w := httptest.NewRecorder()
-	if strings.Contains(string(body), "question") && s.failure("receiver") != nil {
-		w.WriteHeader(http.StatusInternalServerError)
+
+	s.mu.Lock()
+	code := s.outages["receiver"].status
+	s.mu.Unlock()
+	needsService := "question"
+	if slices.Contains([]int{400, 403, 413, 422}, code) {
+		needsService = `"message"`
+	}
+	if strings.Contains(string(body), needsService) && s.failure("receiver") != nil {
+		w.WriteHeader(code)
 		return w.Result(), nil
 	}
 
@@ -334,7 +462,7 @@ func (s *flakyShop) RoundTrip(r *http.Request) (*http.Response, error) {
 func runShop(t *testing.T, seed uint64, hasFailures bool) map[string][]string {
 	t.Helper()
 	ctx := t.Context()
-	s := &flakyShop{outages: map[string]outage{}, received: map[string][]string{}}
+	s := &flakyShop{start: time.Now(), outages: map[string]outage{}, received: map[string][]string{}}
 	hook := must.Get(webhook.New(webhook.Options{
 		URL:       "http://receiver.example",
 		Secrets:   []string{"whsec_" + strings.Repeat("A", 32)},
@@ -372,6 +500,7 @@ func runShop(t *testing.T, seed uint64, hasFailures bool) map[string][]string {
 		}
 	}
 
+	var matches []string
 	plot := rand.New(rand.NewPCG(seed, 1))
 	faults := rand.New(rand.NewPCG(seed, 2))
 	for i := range 30 {
@@ -386,6 +515,12 @@ func runShop(t *testing.T, seed uint64, hasFailures bool) map[string][]string {
 		send := []func(context.Context, client.Target, client.Draft) (client.Receipt, error){ann.Send, host.Post}[plot.IntN(2)]
 		draft := client.Draft{Text: fmt.Sprint([]string{"question ", "note "}[plot.IntN(2)], i), OperationID: ann.NewOperationID()}
 		retry(func() error { return errorOf(send(ctx, client.ToKey(key), draft)) })
+
+		if plot.IntN(3) == 0 {
+			text := fmt.Sprint("question in match ", i)
+			retry(func() error { return playMatch(ctx, host, text, i%2 == 0) })
+			matches = append(matches, text)
+		}
 
 		if plot.IntN(5) == 0 {
 			retry(func() error {
@@ -403,8 +538,8 @@ func runShop(t *testing.T, seed uint64, hasFailures bool) map[string][]string {
 		time.Sleep(time.Duration(1+plot.IntN(8)) * time.Second)
 	}
 
-	if hasFailures {
-		time.Sleep(10 * time.Minute) // the longest outage
+	for _, o := range s.outages { // only this goroutine writes them
+		time.Sleep(time.Until(o.end))
 	}
 	time.Sleep(2 * time.Minute) // the longest backoff
 	stopReading()
@@ -413,7 +548,29 @@ func runShop(t *testing.T, seed uint64, hasFailures bool) map[string][]string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	assert.Equal(t, hasFailures, s.failures > 0)
+	for _, text := range matches {
+		assert.SliceContains(t, s.received["sink"], text)
+	}
 	return s.received
+}
+
+// playMatch posts a text into a new room. It then deletes that room, or else the
+// message expires after a minute. Only the first step calls a hook, and can fail.
+func playMatch(ctx context.Context, host *admin.Client, text string, deletesRoom bool) error {
+	match := admin.Room{Key: text, Members: []string{"player"}}
+	if !deletesRoom {
+		match.Rules = &client.Rules{Retention: time.Minute}
+	}
+	room, err := host.EnsureRoom(ctx, match)
+	if err != nil {
+		return err
+	}
+
+	must.Get(host.Post(ctx, client.ToRoom(room.ID), client.Draft{Text: text}))
+	if deletesRoom {
+		must.Get(host.DeleteRoom(ctx, &adminpb.DeleteRoomRequest{RoomId: room.ID}))
+	}
+	return nil
 }
 
 // TestAuthorizer_HidesLoginTime: whoever may not see the presence of a user

@@ -9,6 +9,7 @@ package chatpb
 import (
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
+	anypb "google.golang.org/protobuf/types/known/anypb"
 	durationpb "google.golang.org/protobuf/types/known/durationpb"
 	timestamppb "google.golang.org/protobuf/types/known/timestamppb"
 	reflect "reflect"
@@ -243,7 +244,10 @@ type Failure struct {
 	// The delay in google.rpc.RetryInfo. Not set if the status has none.
 	RetryDelay *durationpb.Duration `protobuf:"bytes,4,opt,name=retry_delay,json=retryDelay,proto3" json:"retry_delay,omitempty"`
 	// The metadata in google.rpc.ErrorInfo.
-	Metadata      map[string]string `protobuf:"bytes,5,rep,name=metadata,proto3" json:"metadata,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	Metadata map[string]string `protobuf:"bytes,5,rep,name=metadata,proto3" json:"metadata,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// The other details of the status, up to 2 KiB. They come from the
+	// application, such as a google.rpc.ErrorInfo with its own domain.
+	Details       []*anypb.Any `protobuf:"bytes,6,rep,name=details,proto3" json:"details,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -309,6 +313,13 @@ func (x *Failure) GetRetryDelay() *durationpb.Duration {
 func (x *Failure) GetMetadata() map[string]string {
 	if x != nil {
 		return x.Metadata
+	}
+	return nil
+}
+
+func (x *Failure) GetDetails() []*anypb.Any {
+	if x != nil {
+		return x.Details
 	}
 	return nil
 }
@@ -1819,7 +1830,7 @@ var File_raftchat_v1_event_proto protoreflect.FileDescriptor
 
 const file_raftchat_v1_event_proto_rawDesc = "" +
 	"\n" +
-	"\x17raftchat/v1/event.proto\x12\vraftchat.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x19raftchat/v1/account.proto\x1a\x19raftchat/v1/message.proto\x1a\x18raftchat/v1/method.proto\x1a\x16raftchat/v1/room.proto\"@\n" +
+	"\x17raftchat/v1/event.proto\x12\vraftchat.v1\x1a\x19google/protobuf/any.proto\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x19raftchat/v1/account.proto\x1a\x19raftchat/v1/message.proto\x1a\x18raftchat/v1/method.proto\x1a\x16raftchat/v1/room.proto\"@\n" +
 	"\x0eConnectRequest\x12.\n" +
 	"\x05sends\x18\x01 \x03(\v2\x18.raftchat.v1.SendRequestR\x05sends\"\x81\x01\n" +
 	"\x0fConnectResponse\x124\n" +
@@ -1830,14 +1841,15 @@ const file_raftchat_v1_event_proto_rawDesc = "" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x120\n" +
 	"\areceipt\x18\x02 \x01(\v2\x14.raftchat.v1.ReceiptH\x00R\areceipt\x120\n" +
 	"\afailure\x18\x03 \x01(\v2\x14.raftchat.v1.FailureH\x00R\afailureB\t\n" +
-	"\aoutcome\"\x88\x02\n" +
+	"\aoutcome\"\xb8\x02\n" +
 	"\aFailure\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\x05R\x04code\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\x12\x18\n" +
 	"\amessage\x18\x03 \x01(\tR\amessage\x12:\n" +
 	"\vretry_delay\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\n" +
 	"retryDelay\x12>\n" +
-	"\bmetadata\x18\x05 \x03(\v2\".raftchat.v1.Failure.MetadataEntryR\bmetadata\x1a;\n" +
+	"\bmetadata\x18\x05 \x03(\v2\".raftchat.v1.Failure.MetadataEntryR\bmetadata\x12.\n" +
+	"\adetails\x18\x06 \x03(\v2\x14.google.protobuf.AnyR\adetails\x1a;\n" +
 	"\rMetadataEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x88\x01\n" +
@@ -1976,16 +1988,17 @@ var file_raftchat_v1_event_proto_goTypes = []any{
 	(*SendRequest)(nil),           // 24: raftchat.v1.SendRequest
 	(*Receipt)(nil),               // 25: raftchat.v1.Receipt
 	(*durationpb.Duration)(nil),   // 26: google.protobuf.Duration
-	(*timestamppb.Timestamp)(nil), // 27: google.protobuf.Timestamp
-	(*Presence)(nil),              // 28: raftchat.v1.Presence
-	(*Target)(nil),                // 29: raftchat.v1.Target
-	(*Message)(nil),               // 30: raftchat.v1.Message
-	(*Account)(nil),               // 31: raftchat.v1.Account
-	(*Report)(nil),                // 32: raftchat.v1.Report
-	(*Room)(nil),                  // 33: raftchat.v1.Room
-	(*UserReactions)(nil),         // 34: raftchat.v1.UserReactions
-	(*Member)(nil),                // 35: raftchat.v1.Member
-	(*NotificationSettings)(nil),  // 36: raftchat.v1.NotificationSettings
+	(*anypb.Any)(nil),             // 27: google.protobuf.Any
+	(*timestamppb.Timestamp)(nil), // 28: google.protobuf.Timestamp
+	(*Presence)(nil),              // 29: raftchat.v1.Presence
+	(*Target)(nil),                // 30: raftchat.v1.Target
+	(*Message)(nil),               // 31: raftchat.v1.Message
+	(*Account)(nil),               // 32: raftchat.v1.Account
+	(*Report)(nil),                // 33: raftchat.v1.Report
+	(*Room)(nil),                  // 34: raftchat.v1.Room
+	(*UserReactions)(nil),         // 35: raftchat.v1.UserReactions
+	(*Member)(nil),                // 36: raftchat.v1.Member
+	(*NotificationSettings)(nil),  // 37: raftchat.v1.NotificationSettings
 }
 var file_raftchat_v1_event_proto_depIdxs = []int32{
 	24, // 0: raftchat.v1.ConnectRequest.sends:type_name -> raftchat.v1.SendRequest
@@ -1994,48 +2007,49 @@ var file_raftchat_v1_event_proto_depIdxs = []int32{
 	3,  // 3: raftchat.v1.SendOutcome.failure:type_name -> raftchat.v1.Failure
 	26, // 4: raftchat.v1.Failure.retry_delay:type_name -> google.protobuf.Duration
 	23, // 5: raftchat.v1.Failure.metadata:type_name -> raftchat.v1.Failure.MetadataEntry
-	11, // 6: raftchat.v1.SubscribeResponse.events:type_name -> raftchat.v1.Event
-	27, // 7: raftchat.v1.SubscribeResponse.server_time:type_name -> google.protobuf.Timestamp
-	6,  // 8: raftchat.v1.SubscribeResponse.signals:type_name -> raftchat.v1.Signal
-	28, // 9: raftchat.v1.Signal.presence:type_name -> raftchat.v1.Presence
-	7,  // 10: raftchat.v1.Signal.user_signal:type_name -> raftchat.v1.UserSignal
-	8,  // 11: raftchat.v1.Signal.read_marker:type_name -> raftchat.v1.ReadMarker
-	29, // 12: raftchat.v1.SendSignalRequest.target:type_name -> raftchat.v1.Target
-	27, // 13: raftchat.v1.Event.time:type_name -> google.protobuf.Timestamp
-	30, // 14: raftchat.v1.Event.message:type_name -> raftchat.v1.Message
-	21, // 15: raftchat.v1.Event.marker_moved:type_name -> raftchat.v1.MarkerMoved
-	22, // 16: raftchat.v1.Event.messages_hidden:type_name -> raftchat.v1.MessagesHidden
-	12, // 17: raftchat.v1.Event.message_changed:type_name -> raftchat.v1.MessageChanged
-	14, // 18: raftchat.v1.Event.room_changed:type_name -> raftchat.v1.RoomChanged
-	15, // 19: raftchat.v1.Event.member_changed:type_name -> raftchat.v1.MemberChanged
-	17, // 20: raftchat.v1.Event.settings_changed:type_name -> raftchat.v1.SettingsChanged
-	31, // 21: raftchat.v1.Event.account_changed:type_name -> raftchat.v1.Account
-	18, // 22: raftchat.v1.Event.blocks_changed:type_name -> raftchat.v1.BlocksChanged
-	16, // 23: raftchat.v1.Event.archive_changed:type_name -> raftchat.v1.ArchiveChanged
-	13, // 24: raftchat.v1.Event.message_appended:type_name -> raftchat.v1.MessageAppended
-	19, // 25: raftchat.v1.Event.saved_changed:type_name -> raftchat.v1.SavedChanged
-	32, // 26: raftchat.v1.Event.message_reported:type_name -> raftchat.v1.Report
-	31, // 27: raftchat.v1.Event.account_deleted:type_name -> raftchat.v1.Account
-	20, // 28: raftchat.v1.Event.events_skipped:type_name -> raftchat.v1.EventsSkipped
-	30, // 29: raftchat.v1.Event.quoted_message:type_name -> raftchat.v1.Message
-	30, // 30: raftchat.v1.Event.thread_reply:type_name -> raftchat.v1.Message
-	33, // 31: raftchat.v1.Event.room:type_name -> raftchat.v1.Room
-	30, // 32: raftchat.v1.MessageChanged.message:type_name -> raftchat.v1.Message
-	34, // 33: raftchat.v1.MessageChanged.user_reactions:type_name -> raftchat.v1.UserReactions
-	33, // 34: raftchat.v1.RoomChanged.room:type_name -> raftchat.v1.Room
-	35, // 35: raftchat.v1.MemberChanged.member:type_name -> raftchat.v1.Member
-	36, // 36: raftchat.v1.SettingsChanged.notification_settings:type_name -> raftchat.v1.NotificationSettings
-	4,  // 37: raftchat.v1.EventService.Subscribe:input_type -> raftchat.v1.SubscribeRequest
-	0,  // 38: raftchat.v1.EventService.Connect:input_type -> raftchat.v1.ConnectRequest
-	9,  // 39: raftchat.v1.EventService.SendSignal:input_type -> raftchat.v1.SendSignalRequest
-	5,  // 40: raftchat.v1.EventService.Subscribe:output_type -> raftchat.v1.SubscribeResponse
-	1,  // 41: raftchat.v1.EventService.Connect:output_type -> raftchat.v1.ConnectResponse
-	10, // 42: raftchat.v1.EventService.SendSignal:output_type -> raftchat.v1.SendSignalResponse
-	40, // [40:43] is the sub-list for method output_type
-	37, // [37:40] is the sub-list for method input_type
-	37, // [37:37] is the sub-list for extension type_name
-	37, // [37:37] is the sub-list for extension extendee
-	0,  // [0:37] is the sub-list for field type_name
+	27, // 6: raftchat.v1.Failure.details:type_name -> google.protobuf.Any
+	11, // 7: raftchat.v1.SubscribeResponse.events:type_name -> raftchat.v1.Event
+	28, // 8: raftchat.v1.SubscribeResponse.server_time:type_name -> google.protobuf.Timestamp
+	6,  // 9: raftchat.v1.SubscribeResponse.signals:type_name -> raftchat.v1.Signal
+	29, // 10: raftchat.v1.Signal.presence:type_name -> raftchat.v1.Presence
+	7,  // 11: raftchat.v1.Signal.user_signal:type_name -> raftchat.v1.UserSignal
+	8,  // 12: raftchat.v1.Signal.read_marker:type_name -> raftchat.v1.ReadMarker
+	30, // 13: raftchat.v1.SendSignalRequest.target:type_name -> raftchat.v1.Target
+	28, // 14: raftchat.v1.Event.time:type_name -> google.protobuf.Timestamp
+	31, // 15: raftchat.v1.Event.message:type_name -> raftchat.v1.Message
+	21, // 16: raftchat.v1.Event.marker_moved:type_name -> raftchat.v1.MarkerMoved
+	22, // 17: raftchat.v1.Event.messages_hidden:type_name -> raftchat.v1.MessagesHidden
+	12, // 18: raftchat.v1.Event.message_changed:type_name -> raftchat.v1.MessageChanged
+	14, // 19: raftchat.v1.Event.room_changed:type_name -> raftchat.v1.RoomChanged
+	15, // 20: raftchat.v1.Event.member_changed:type_name -> raftchat.v1.MemberChanged
+	17, // 21: raftchat.v1.Event.settings_changed:type_name -> raftchat.v1.SettingsChanged
+	32, // 22: raftchat.v1.Event.account_changed:type_name -> raftchat.v1.Account
+	18, // 23: raftchat.v1.Event.blocks_changed:type_name -> raftchat.v1.BlocksChanged
+	16, // 24: raftchat.v1.Event.archive_changed:type_name -> raftchat.v1.ArchiveChanged
+	13, // 25: raftchat.v1.Event.message_appended:type_name -> raftchat.v1.MessageAppended
+	19, // 26: raftchat.v1.Event.saved_changed:type_name -> raftchat.v1.SavedChanged
+	33, // 27: raftchat.v1.Event.message_reported:type_name -> raftchat.v1.Report
+	32, // 28: raftchat.v1.Event.account_deleted:type_name -> raftchat.v1.Account
+	20, // 29: raftchat.v1.Event.events_skipped:type_name -> raftchat.v1.EventsSkipped
+	31, // 30: raftchat.v1.Event.quoted_message:type_name -> raftchat.v1.Message
+	31, // 31: raftchat.v1.Event.thread_reply:type_name -> raftchat.v1.Message
+	34, // 32: raftchat.v1.Event.room:type_name -> raftchat.v1.Room
+	31, // 33: raftchat.v1.MessageChanged.message:type_name -> raftchat.v1.Message
+	35, // 34: raftchat.v1.MessageChanged.user_reactions:type_name -> raftchat.v1.UserReactions
+	34, // 35: raftchat.v1.RoomChanged.room:type_name -> raftchat.v1.Room
+	36, // 36: raftchat.v1.MemberChanged.member:type_name -> raftchat.v1.Member
+	37, // 37: raftchat.v1.SettingsChanged.notification_settings:type_name -> raftchat.v1.NotificationSettings
+	4,  // 38: raftchat.v1.EventService.Subscribe:input_type -> raftchat.v1.SubscribeRequest
+	0,  // 39: raftchat.v1.EventService.Connect:input_type -> raftchat.v1.ConnectRequest
+	9,  // 40: raftchat.v1.EventService.SendSignal:input_type -> raftchat.v1.SendSignalRequest
+	5,  // 41: raftchat.v1.EventService.Subscribe:output_type -> raftchat.v1.SubscribeResponse
+	1,  // 42: raftchat.v1.EventService.Connect:output_type -> raftchat.v1.ConnectResponse
+	10, // 43: raftchat.v1.EventService.SendSignal:output_type -> raftchat.v1.SendSignalResponse
+	41, // [41:44] is the sub-list for method output_type
+	38, // [38:41] is the sub-list for method input_type
+	38, // [38:38] is the sub-list for extension type_name
+	38, // [38:38] is the sub-list for extension extendee
+	0,  // [0:38] is the sub-list for field type_name
 }
 
 func init() { file_raftchat_v1_event_proto_init() }

@@ -33,7 +33,7 @@ const (
 
 // errLoggedOut reports that the token function has returned "", or that the
 // client no longer uses the function.
-var errLoggedOut = fmt.Errorf("%w: there is no new token; log in again", chaterr.ErrUnauthenticated)
+var errLoggedOut = newLoggedOutError("there is no new token; log in again")
 
 // WithTokenFunc makes the client get its tokens from f. Use it if the
 // application manages the users and its tokens expire. A token consists of

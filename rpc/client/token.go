@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/base/grpcerr"
 )
 
 // sessionToken is the token of one session.
@@ -43,7 +44,13 @@ type login struct {
 }
 
 // errLoginEnded ends the calls and subscriptions of a login after its logout.
-var errLoginEnded = fmt.Errorf("%w: this client has logged out", chaterr.ErrUnauthenticated)
+var errLoginEnded = newLoggedOutError("this client has logged out")
+
+// newLoggedOutError returns an ErrUnauthenticated with a status, like that of a
+// node. Without one, a hook that passes the error on would reject its user.
+func newLoggedOutError(text string) error {
+	return grpcerr.FromStatus(grpcerr.ToStatus(fmt.Errorf("%w: %s", chaterr.ErrUnauthenticated, text)))
+}
 
 // newLogin returns a login with its first token.
 func newLogin(token string, renewable bool) *login {

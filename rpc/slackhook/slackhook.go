@@ -24,6 +24,9 @@
 // deleted or expire. The hooks of one account share these limits, and erasing
 // the account deletes their messages.
 //
+// The application's Authorizer and BeforeCommit see each message, as one of that
+// account. If they reject it, the status is 403, or 429 if they name a delay.
+//
 // The format has no ID for a request. If a tool retries a request whose
 // response was lost or had the status 503, the message can therefore appear
 // twice.
@@ -36,6 +39,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"math"
 	"net/http"
 	"path"
 	"regexp"
@@ -43,11 +47,15 @@ import (
 
 	"go.uber.org/zap"
 
+	"example.com/chat/internal/base/grpcerr"
 	"example.com/chat/rpc/client"
 )
 
 const (
 	maxBodyBytes = 1 << 20
+
+	// minRetryDelay is the shortest wait that a response asks for.
+	minRetryDelay = 30 * time.Second
 
 	// maxRequests is the number of bodies that one hook keeps in memory.
 	// Further requests wait.
@@ -123,11 +131,12 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	} else if err := h.send(r.Context(), hook, http.MaxBytesReader(w, r.Body, maxBodyBytes)); err != nil {
 		status, word = answerFor(err)
 		h.logFailure(hook.Name, err)
+		if status == http.StatusTooManyRequests {
+			delay := max(client.DetailsOf(err).RetryDelay, minRetryDelay)
+			w.Header().Set("Retry-After", fmt.Sprint(int64(math.Ceil(delay.Seconds()))))
+		}
 	}
 
-	if status == http.StatusTooManyRequests {
-		w.Header().Set("Retry-After", "30")
-	}
 	w.WriteHeader(status)
 	// Tools compare the whole body, so it has no line break.
 	_, _ = io.WriteString(w, word) // fails only if the tool has gone
@@ -170,6 +179,9 @@ func (h *handler) send(ctx context.Context, hook route, body io.Reader) error {
 // request after a status of 500 or more.
 func answerFor(err error) (status int, word string) {
 	is := func(target error) bool { return errors.Is(err, target) }
+	isDenied := is(client.ErrNotAllowed) || client.Reason(err) == grpcerr.HostRejected
+	mustWait := isDenied && client.DetailsOf(err).RetryDelay > 0
+
 	switch {
 	case is(client.ErrUnknownOutcome): // can wrap one of the other errors
 	case errors.As(err, new(*http.MaxBytesError)):
@@ -180,11 +192,11 @@ func answerFor(err error) (status int, word string) {
 		return http.StatusBadRequest, "invalid_payload"
 	case is(client.ErrNoSuchRoom), is(client.ErrNoSuchUser), is(client.ErrNoSuchMessage):
 		return http.StatusNotFound, "channel_not_found"
-	case is(client.ErrNotMember), is(client.ErrNotAllowed), is(client.ErrNotAccepted), is(client.ErrQuotaExceeded),
+	case is(client.ErrRateLimited), is(client.ErrSlowDown), mustWait:
+		return http.StatusTooManyRequests, "rate_limited"
+	case isDenied, is(client.ErrNotMember), is(client.ErrNotAccepted), is(client.ErrQuotaExceeded),
 		is(client.ErrUnauthenticated), is(client.ErrAccountDisabled):
 		return http.StatusForbidden, "action_prohibited"
-	case is(client.ErrRateLimited), is(client.ErrSlowDown):
-		return http.StatusTooManyRequests, "rate_limited"
 	}
 	return http.StatusServiceUnavailable, "service_unavailable"
 }

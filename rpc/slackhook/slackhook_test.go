@@ -22,6 +22,8 @@ import (
 	"github.com/alecthomas/assert/v2"
 	"go.uber.org/zap"
 	"go.uber.org/zap/zaptest/observer"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"example.com/chat"
 	"example.com/chat/internal/dev/heavy"
@@ -186,6 +188,34 @@ func TestHandler_Limits(t *testing.T) {
 			})
 		})
 	}
+}
+
+// TestHandler_BeforeCommit expects that the application's hook sees a message,
+// and that a tool does not retry a rejection, unless that names a delay.
+func TestHandler_BeforeCommit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		rejections := map[string]error{
+			"rude":   chat.Reject("no"),
+			"status": status.Error(codes.InvalidArgument, "no"),
+			"early":  chat.RejectWith("wait", client.ErrorDetails{RetryDelay: time.Minute + time.Millisecond}),
+		}
+		c := chattest.New(t, 1, chattest.WithOptions(func(_ int, o *chat.Options) {
+			o.BeforeCommit = func(_ context.Context, _ chat.Action, d *client.Draft) error { return rejections[d.Text] }
+		}))
+		alerts, err := c.Leader().Client(t.Context(), "alerts")
+		assert.NoError(t, err)
+		defer alerts.Close()
+		hook := Hook{Token: rand.Text(), To: client.ToUser("alerts")}
+		handler, err := NewHandler(alerts, zap.NewNop(), hook)
+		assert.NoError(t, err)
+
+		for text, want := range map[string]string{"fine": "200 ", "rude": "403 ", "status": "403 ", "early": "429 61"} {
+			w := httptest.NewRecorder()
+			body := strings.NewReader(`{"text": "` + text + `"}`)
+			handler.ServeHTTP(w, httptest.NewRequest(http.MethodPost, "/hooks/"+hook.Token, body))
+			assert.Equal(t, want, fmt.Sprint(w.Code, " ", w.Header().Get("Retry-After")), "%s", text)
+		}
+	})
 }
 
 // TestHandler_SlowBodies expects that a hook reads only a few bodies

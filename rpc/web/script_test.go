@@ -37,6 +37,7 @@ func TestScript(t *testing.T) {
 
 	c := chattest.New(t, 1, chattest.WithOptions(func(_ int, o *chat.Options) {
 		o.PublicDirectory = true
+		o.BeforeCommit = rejectMuted
 		o.Authenticator = func(ctx context.Context) (chat.Identity, error) {
 			md, _ := metadata.FromIncomingContext(ctx)
 			if user := md.Get("x-user"); len(user) > 0 {

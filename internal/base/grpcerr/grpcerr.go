@@ -12,13 +12,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"google.golang.org/genproto/googleapis/rpc/errdetails"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/protoadapt"
+	"google.golang.org/protobuf/types/known/anypb"
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	"example.com/chat/internal/base/chaterr"
@@ -56,7 +56,8 @@ func ToStatus(err error) error {
 }
 
 // newStatus returns a status error with the text of err. If err is a status
-// from another node, the new status keeps its metadata and its retry delay.
+// from another node, the new status keeps its metadata, its retry delay and the
+// application's details.
 func (m mapping) newStatus(err error) error {
 	f := Failure{
 		Code:       m.code,
@@ -66,6 +67,9 @@ func (m mapping) newStatus(err error) error {
 		RetryDelay: cmp.Or(RetryDelay(err), m.retryDelay),
 	}
 
+	if Reason(err) != "" { // the details of another service, such as a bucket, are not for users
+		f.Details, _ = ApplicationDetails(err)
+	}
 	if errors.As(err, new(*chaterr.HookError)) {
 		f.Metadata = map[string]string{"source": "application"}
 	}
@@ -145,6 +149,7 @@ type Failure struct {
 	Message    string
 	Metadata   map[string]string
 	RetryDelay time.Duration // 0 for none
+	Details    []*anypb.Any  // see [ApplicationDetails]
 }
 
 // Err is like [FromStatus] for the status with these parts. It is never nil.
@@ -161,7 +166,7 @@ func (f Failure) Err() error {
 func (f Failure) status() error {
 	// The text may quote a request. If it were not UTF-8, the status could not
 	// be encoded, and the client would see neither the code nor the reason.
-	s := status.New(f.Code, strings.ToValidUTF8(f.Message, "\ufffd"))
+	s := status.New(f.Code, toUTF8(f.Message))
 
 	details := []protoadapt.MessageV1{&errdetails.ErrorInfo{Reason: f.Reason, Domain: Domain, Metadata: f.Metadata}}
 	if f.RetryDelay > 0 {
@@ -172,7 +177,10 @@ func (f Failure) status() error {
 	if err != nil {
 		return s.Err() // the details could not be marshaled
 	}
-	return detailed.Err()
+
+	complete := detailed.Proto()
+	complete.Details = append(complete.Details, f.Details...)
+	return status.ErrorProto(complete)
 }
 
 // Reason returns the reason in a status error. It returns "" if err has no

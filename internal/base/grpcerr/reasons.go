@@ -30,6 +30,9 @@ const (
 	HTTPRequired = "HTTP_REQUIRED"
 )
 
+// notAllowed is the reason of a [chaterr.HookError].
+const notAllowed = "NOT_ALLOWED"
+
 // Class says whether and how a client retries after an error.
 type Class uint8
 
@@ -120,7 +123,7 @@ var mappings = []mapping{
 	{chaterr.ErrFileCorrupt, "FILE_CORRUPT", codes.DataLoss, Rejected, provesNoEffect, 0},
 	{chaterr.ErrTransferStalled, "TRANSFER_STALLED", codes.DeadlineExceeded, TransferFailed, provesNoEffect, 0},
 	{chaterr.ErrNotMember, "NOT_MEMBER", codes.PermissionDenied, Rejected, provesNoEffect, 0},
-	{chaterr.ErrNotAllowed, "NOT_ALLOWED", codes.PermissionDenied, Rejected, provesNothing, 0},
+	{chaterr.ErrNotAllowed, notAllowed, codes.PermissionDenied, Rejected, provesNothing, 0},
 	{chaterr.ErrNotAccepted, "NOT_ACCEPTED", codes.PermissionDenied, Rejected, provesNoEffect, 0},
 	{chaterr.ErrTooLate, "TOO_LATE", codes.FailedPrecondition, Rejected, provesNoEffect, 0},
 	{chaterr.ErrLegalHold, "LEGAL_HOLD", codes.FailedPrecondition, Rejected, provesNoEffect, 0},

@@ -319,7 +319,6 @@ func TestRoom_Rejected(t *testing.T) {
 	for _, rejection := range []error{
 		chat.Reject("the ticket is closed"),
 		status.Error(codes.PermissionDenied, "the ticket has moved"),
-		status.Error(codes.FailedPrecondition, "the ticket is not paid"),
 	} {
 		ticket := s.newRoom(ben, ann)
 		tab.waitFor(`!!ui.session.mirror.get(%q)`, ticket.ID)

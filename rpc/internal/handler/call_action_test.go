@@ -255,11 +255,12 @@ func TestConnect_Application(t *testing.T) {
 		c.writeSends(newSendRequest(room, "slow"), newSendRequest(room, "rejected"), newSendRequest(room, "crash"), newSendRequest(room, "fast"), nil,
 			newSendRequest(room, "exit"))
 		outcomes := c.mustReadOutcomes(2, 6)
-		for number, want := range map[uint64]string{2: "NOT_ALLOWED", 3: "INTERNAL", 4: "", 5: "INVALID", 6: "INTERNAL"} {
+		for number, want := range map[uint64]string{2: "NOT_ALLOWED", 3: "", 4: "", 5: "INVALID", 6: "INTERNAL"} {
 			if got := outcomes[number].GetFailure().GetReason(); got != want {
 				t.Errorf("message %d: got %v, want %q", number, outcomes[number], want)
 			}
 		}
+		assert.Equal(t, codes.Unavailable, codes.Code(outcomes[3].GetFailure().GetCode()))
 
 		close(examined)
 		c.mustReadOutcomes(1, 1)

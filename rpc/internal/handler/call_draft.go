@@ -69,7 +69,7 @@ func (s *Service) callBeforeCommit(
 	cleanRequest(draft)
 	changed, err := newCommand()
 	if err != nil { // the new content is invalid
-		return nil, toRejection(err)
+		return nil, &chaterr.HookError{Err: err}
 	}
 	return changed, nil
 }

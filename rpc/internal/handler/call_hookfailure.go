@@ -33,8 +33,10 @@ type FailingHook struct {
 // hookFailures tracks the recent failures of each hook. The zero value is ready
 // for concurrent use.
 type hookFailures struct {
-	mu      sync.Mutex               // guards streaks
+	mu      sync.Mutex               // guards the fields below
 	streaks map[string]failureStreak // by hook
+
+	lastOmissionLine time.Time // see recordOmission
 }
 
 type failureStreak struct {
@@ -64,6 +66,19 @@ func (f *hookFailures) record(hook string) (isDue bool) {
 		f.streaks = map[string]failureStreak{}
 	}
 	f.streaks[hook] = streak
+	return isDue
+}
+
+// recordOmission reports whether a line in the log is due for a rejection whose
+// details were too large. That is not a failure.
+func (f *hookFailures) recordOmission() (isDue bool) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+
+	isDue = time.Since(f.lastOmissionLine) >= hookLogInterval
+	if isDue {
+		f.lastOmissionLine = time.Now()
+	}
 	return isDue
 }
 

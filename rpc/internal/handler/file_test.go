@@ -182,6 +182,16 @@ func TestFileURLs_RejectedFile(t *testing.T) {
 // that URL from the Authorizer. An Authorizer that fails without the values of a
 // call still gets its URLs.
 func TestFileURLs_AuthorizerFails(t *testing.T) {
+	for name, fail := range map[string]func() error{
+		"error":  func() error { return errors.New("connection refused") },
+		"status": func() error { return gstatus.Error(codes.NotFound, "no such table") },
+		"panic":  func() error { panic("no rows") },
+	} {
+		t.Run(name, func(t *testing.T) { testFileURLsWithFailure(t, fail) })
+	}
+}
+
+func testFileURLsWithFailure(t *testing.T, fail func() error) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newTestHost(t, zap.NewNop())
 		alice := h.newUser("alice")
@@ -198,7 +208,7 @@ func TestFileURLs_AuthorizerFails(t *testing.T) {
 			h.options.Authorizer = func(ctx context.Context, _ Action) error {
 				calls++
 				if fails(ctx, calls) {
-					return errors.New("connection refused")
+					return fail()
 				}
 				return nil
 			}

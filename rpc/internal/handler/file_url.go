@@ -237,16 +237,17 @@ func (s *Service) newFileGrant(ctx context.Context, f state.File) (fileGrant, er
 // has just allowed. It returns errNeedsValues if only the values make the
 // difference.
 //
-// A plain error can also come from an outage, which must not exempt a URL from
-// the Authorizer. So it counts only if it recurs after a call with the values
-// has succeeded.
+// An Authorizer that relies on a value may fail or panic. That can also come
+// from an outage, which must not exempt a URL from the Authorizer. So it counts
+// only if it recurs after a call with the values has succeeded.
 func (s *Service) tryWithoutValues(ctx context.Context, a Action) error {
-	err := s.authorizeWithoutValues(ctx, a)
-	if err != nil && !isRejection(ctx, err) {
+	ask := func(ctx context.Context) error { return s.authorizeWithoutValues(ctx, a) }
+	isRejected, err := tryHook(ctx, "Authorizer", ask)
+	if err != nil && !isRejected {
 		if err := s.options.Authorizer(ctx, a); err != nil {
 			return err
 		}
-		err = s.authorizeWithoutValues(ctx, a)
+		_, err = tryHook(ctx, "Authorizer", ask)
 	}
 
 	if err != nil {
@@ -258,17 +259,11 @@ func (s *Service) tryWithoutValues(ctx context.Context, a Action) error {
 var errNeedsValues = &chaterr.HookError{Err: errors.New("the Authorizer needs the context of a call")}
 
 // authorizeWithoutValues calls the Authorizer with a context that has no
-// values. An Authorizer that relies on a value may panic, which is a rejection.
-func (s *Service) authorizeWithoutValues(ctx context.Context, a Action) (err error) {
+// values.
+func (s *Service) authorizeWithoutValues(ctx context.Context, a Action) error {
 	if s.options.Authorizer == nil { // another node has signed the URL
 		return nil
 	}
-
-	defer func() {
-		if recover() != nil {
-			err = errNeedsValues
-		}
-	}()
 	return s.options.Authorizer(contextWithoutValues{ctx}, a)
 }
 

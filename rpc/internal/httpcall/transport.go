@@ -105,6 +105,7 @@ func ToFailure(err error) *chatpb.Failure {
 		Message:  strings.ToValidUTF8(s.Message(), "\ufffd"), // the text of the application may be anything
 		Metadata: grpcerr.Metadata(err),
 	}
+	f.Details, _ = grpcerr.ApplicationDetails(err)
 	if delay := grpcerr.RetryDelay(err); delay > 0 {
 		f.RetryDelay = durationpb.New(delay)
 	}

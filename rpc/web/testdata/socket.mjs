@@ -46,7 +46,7 @@ delete AbortSignal.any;
 delete AbortSignal.prototype.throwIfAborted;
 
 const script = readFileSync(new URL("../ui/dist/client.js", import.meta.url), "base64");
-const { Client, toUser } = await import(`data:text/javascript;base64,${script}`);
+const { Client, detailsOf, reason, toUser } = await import(`data:text/javascript;base64,${script}`);
 
 async function until(isTrue) {
   while (!(await isTrue())) await delay(5);
@@ -104,6 +104,18 @@ async function renew() {
   user.events.watchPresence(["bob"]);
   await user.sendOver("socket");
   assert.equal(user.tokens, 2);
+  await user.close();
+}
+
+// The details of a hook's rejection arrive over each transport.
+async function details(path, transport) {
+  const user = await newUser(path);
+  await until(async () => {
+    const err = await user.chat.messages.send({ target: toUser(user.name), text: "muted" }).catch((err) => err);
+    assert.equal(reason(err), "NOT_ALLOWED");
+    assert.deepEqual(detailsOf(err), { reason: "MUTED", metadata: { until: "noon" }, retryDelay: 2000 });
+    return user.attempts.at(-1) === `${transport} Send`;
+  });
   await user.close();
 }
 
@@ -186,4 +198,5 @@ async function run(f, ...args) {
 
 const cases = [run(renew), run(limits), run(slowReader), run(spread)];
 for (const path of ["/guarded", "/trusted", "/cookie/NAME"]) cases.push(run(withoutCalls, path));
+cases.push(run(details, "/chat", "socket"), run(details, "/guarded", "HTTP"));
 await Promise.all(cases);

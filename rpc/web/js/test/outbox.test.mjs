@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { create } from "@bufbuild/protobuf";
-import { ChatError } from "../client/base/errors.ts";
+import { ChatError, detailsOf } from "../client/base/errors.ts";
 import { createOperationId } from "../client/base/operation.ts";
 import { Visibility } from "../client/base/visibility.ts";
 import { Outbox } from "../client/store/outbox.ts";
@@ -42,8 +42,8 @@ function createBrowser(t) {
     const upload = (_, { name, signal }) =>
       new Promise((resolve, reject) => {
         tab.signal = signal;
-        tab.fail = (reason) => {
-          reject(new ChatError(reason, reason));
+        tab.fail = (reason, details) => {
+          reject(new ChatError(reason, reason, undefined, {}, details));
           return settle();
         };
         tab.finish = () => {
@@ -116,6 +116,17 @@ test("a rejected or cancelled upload lets later messages pass", async (t) => {
   tab.outbox.resend(tab.outbox.get(key)[0]);
   await tab.finish();
   assert.deepEqual(cluster.received, ["later", "rejected a"]);
+});
+
+test("the details of a rejection remain until the next visit", async (t) => {
+  const { openTab } = createBrowser(t);
+  const details = { reason: "MUTED", metadata: { until: "noon" }, retryDelay: 2000 };
+  const first = openTab();
+  first.outbox.send(key, { text: "rejected", files: [file("a")] });
+  await first.fail("NOT_ALLOWED", details);
+  first.closed.abort();
+
+  assert.deepEqual(detailsOf(openTab().outbox.get(key)[0].error), details);
 });
 
 test("two tabs send a message once, and not after one has cancelled it", async (t) => {

@@ -12,11 +12,19 @@ export class ChatError extends Error {
   override readonly name = "ChatError";
   readonly reason: string;
   readonly metadata: Record<string, string>;
+  readonly details?: ErrorDetails;
 
-  constructor(reason: string, message: string, cause?: unknown, metadata: Record<string, string> = {}) {
+  constructor(
+    reason: string,
+    message: string,
+    cause?: unknown,
+    metadata: Record<string, string> = {},
+    details?: ErrorDetails,
+  ) {
     super(message, { cause });
     this.reason = reason;
     this.metadata = metadata;
+    this.details = details;
   }
 
   /** The components have their own copy of this class, whose errors count too. */
@@ -42,6 +50,43 @@ export const reason = (err: unknown): string => (err instanceof ChatError ? err.
  * an upload. RATE_LIMITED has "limit" and "scope".
  */
 export const errorMetadata = (err: unknown): Record<string, string> => (err instanceof ChatError ? err.metadata : {});
+
+/** ErrorDetails tell a program why the application has rejected a call. */
+export interface ErrorDetails {
+  /** The application's own name for the cause, such as "MUTED", or "". */
+  reason: string;
+
+  /** Further facts, such as the end of a mute. */
+  metadata: Record<string, string>;
+
+  /** The time in milliseconds that the user should wait before trying again, or 0. */
+  retryDelay: number;
+}
+
+/**
+ * detailsOf returns the details that a hook has passed to chat.RejectWith, or
+ * has put into its gRPC status. For other errors, the fields are empty, except
+ * that retryDelay is also set for chat's own delays, as after RATE_LIMITED.
+ */
+export const detailsOf = (err: unknown): ErrorDetails =>
+  (err instanceof ChatError && err.details) || { reason: "", metadata: {}, retryDelay: 0 };
+
+/** StoredError is an error in the storage of a browser. */
+export interface StoredError {
+  reason: string;
+  message: string;
+  metadata: Record<string, string>;
+  details?: ErrorDetails;
+}
+
+export const toStoredError = (err: unknown): StoredError => ({
+  reason: reason(err),
+  message: err instanceof Error ? err.message : String(err),
+  metadata: errorMetadata(err),
+  details: detailsOf(err),
+});
+
+export const fromStoredError = (e: StoredError) => new ChatError(e.reason, e.message, undefined, e.metadata, e.details);
 
 /**
  * retryable reports whether a call has failed because the cluster could not
@@ -77,7 +122,7 @@ export const mayPrecedeLog = (err: unknown): boolean => isBeforeLog(reason(err))
 
 /** unknownOutcome returns the error of a call whose earlier attempt may have succeeded. */
 export const unknownOutcome = (err: ChatError, cause = err.message) =>
-  new ChatError("UNKNOWN_OUTCOME", `the outcome is unknown: ${cause}`, err);
+  new ChatError("UNKNOWN_OUTCOME", `the outcome is unknown: ${cause}`, err, {}, err.details);
 
 /** ErrorClass says how the client proceeds after a failed attempt. */
 export type ErrorClass =
@@ -115,17 +160,23 @@ export interface Failure {
  */
 export function toFailure(err: unknown): Failure {
   const e = ConnectError.from(err);
-  const info = e.findDetails(ErrorInfoSchema).find((i) => i.domain === "chat");
+  const infos = e.findDetails(ErrorInfoSchema);
+  const info = infos.find((i) => i.domain === "chat");
   const named = info?.reason;
-  const delay = e.findDetails(RetryInfoSchema)[0]?.retryDelay;
   const byChat = !!named && named !== "HOST_REJECTED";
 
+  const own = infos.find((i) => i.domain !== "chat");
+  const delay = e.findDetails(RetryInfoSchema)[0]?.retryDelay;
+  const retryDelay = delay ? durationMs(delay) : 0;
+  const details = { reason: own?.reason ?? "", metadata: own?.metadata ?? {}, retryDelay };
+  const message = e.rawMessage || codeName(e.code);
+
   return {
-    error: new ChatError(byChat ? named : codeName(e.code), e.rawMessage || codeName(e.code), err, info?.metadata),
+    error: new ChatError(byChat ? named : codeName(e.code), message, err, info?.metadata, details),
     errorClass: named ? (reasonClasses[named] ?? "rejected") : "outcomeUnknown",
     byChat,
     denied: e.code === Code.Unauthenticated || e.code === Code.PermissionDenied,
-    retryDelay: named && delay && delayedReasons.includes(named) ? durationMs(delay) : 0,
+    retryDelay: named && delayedReasons.includes(named) ? retryDelay : 0,
   };
 }
 

@@ -1,4 +1,4 @@
-import { ChatError, errorMetadata, reason, retryable } from "../base/errors.ts";
+import { ChatError, fromStoredError, reason, retryable, toStoredError } from "../base/errors.ts";
 import { sleep } from "../base/sleep.ts";
 import type { Visibility } from "../base/visibility.ts";
 import { hasMoved, movedError, type Checkpoint } from "../transport/checkpoint.ts";
@@ -141,7 +141,7 @@ export class ChangeQueue {
     }
 
     for (const c of this.#journal.changes) {
-      if (!c.rejection && hasMoved(c.checkpoint, this.#current)) c.rejection = toRejection(movedError());
+      if (!c.rejection && hasMoved(c.checkpoint, this.#current)) c.rejection = toStoredError(movedError());
     }
     this.#publish();
     for (const { change } of this.#journal.changes) void this.#sendAll(change.roomId);
@@ -177,7 +177,7 @@ export class ChangeQueue {
       view = { change, result, settle };
     }
     if (rejection && !view.error) {
-      view = { ...view, error: new ChatError(rejection.reason, rejection.message, undefined, rejection.metadata) };
+      view = { ...view, error: fromStoredError(rejection) };
       view.settle(false);
     }
 
@@ -230,10 +230,4 @@ export class ChangeQueue {
   }
 }
 
-const reject = (c: StoredChange, err: unknown): StoredChange => ({ ...c, rejection: toRejection(err) });
-
-const toRejection = (err: unknown) => ({
-  reason: reason(err),
-  message: err instanceof Error ? err.message : String(err),
-  metadata: errorMetadata(err),
-});
+const reject = (c: StoredChange, err: unknown): StoredChange => ({ ...c, rejection: toStoredError(err) });

@@ -1,3 +1,4 @@
+import type { StoredError } from "../base/errors.ts";
 import type { Checkpoint } from "../transport/checkpoint.ts";
 import type { Base, Change, Withdrawal } from "./changes.ts";
 
@@ -14,7 +15,7 @@ export interface StoredChange {
 
   /** The read marker that was waiting when the user marked the room as unread. */
   readSeq?: bigint;
-  rejection?: { reason: string; message: string; metadata: Record<string, string> };
+  rejection?: StoredError;
 }
 
 /** Tombstone says that a change has ended, and whether it was done. */

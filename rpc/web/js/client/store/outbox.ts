@@ -3,7 +3,8 @@ import type { JsonObject, MessageInitShape } from "@bufbuild/protobuf";
 import { anySignal, throwIfAborted } from "../base/abort.ts";
 import type { Client } from "../api/client.ts";
 import { lookUpMentions, maxMentions } from "../api/mention.ts";
-import { ChatError, errorMetadata, mayPrecedeLog, reason, unknownOutcome } from "../base/errors.ts";
+import { fromStoredError, mayPrecedeLog, reason, toStoredError, unknownOutcome } from "../base/errors.ts";
+import type { ChatError, StoredError } from "../base/errors.ts";
 import {
   AttachmentSchema,
   MessageSchema,
@@ -266,7 +267,7 @@ export class Outbox {
       // A rejection without a reason concerns only the other tab, which may
       // lack the content of a file.
       if (isSettled) this.#remove(key, m);
-      else if (s?.rejection?.reason && m.upload) this.#reject(key, { ...m, error: toError(s.rejection) });
+      else if (s?.rejection?.reason && m.upload) this.#reject(key, { ...m, error: fromStoredError(s.rejection) });
     }
 
     if (this.#hasRestored && all.some((s) => s.isLeft && !this.#stored.has(s.id))) this.restore();
@@ -560,13 +561,9 @@ interface StoredMessage {
   time: number;
   checkpoint?: Checkpoint;
   pendingLookup?: Entry["pendingLookup"];
-  rejection?: Rejection;
+  rejection?: StoredError;
   isLeft?: boolean; // whether its page has closed
 }
-
-type Rejection = { reason: string; message: string; metadata: Record<string, string> };
-
-const toError = (r: Rejection) => new ChatError(r.reason, r.message, undefined, r.metadata);
 
 /** toEntry returns undefined for a tombstone, and for what it cannot read. */
 function toEntry(s: StoredMessage): Entry | undefined {
@@ -575,7 +572,7 @@ function toEntry(s: StoredMessage): Entry | undefined {
     const request = fromJsonString(SendRequestSchema, json!);
     if (!request.target) return;
 
-    const error = rejection && toError(rejection);
+    const error = rejection && fromStoredError(rejection);
     // The tab that has stored the message may have made a call.
     const mayHaveArrived = uploaded.length === files.length;
     return { request, files, uploaded, time: new Date(time), checkpoint, pendingLookup, error, mayHaveArrived };
@@ -594,8 +591,6 @@ function toStored({ request, files, uploaded, time, checkpoint, pendingLookup, e
     stored.set(request, json);
   }
 
-  const rejection = error
-    ? { reason: reason(error), message: (error as Error).message, metadata: errorMetadata(error) }
-    : undefined;
+  const rejection = error ? toStoredError(error) : undefined;
   return { id: request.operationId, json, files, uploaded, time: time.getTime(), checkpoint, pendingLookup, rejection };
 }

@@ -315,9 +315,10 @@ const cutOff = () => new ConnectError("the connection was cut off", Code.Unavail
 function toError(response: SocketResponse | ConnectError): ConnectError {
   if (response instanceof ConnectError) return response;
   if (response.kind.case !== "failure") return new ConnectError("the stream has ended");
-  const { code, reason, message, metadata, retryDelay } = response.kind.value;
+  const { code, reason, message, metadata, retryDelay, details } = response.kind.value;
   const error = chatError(code in Code ? code : Code.Unknown, reason, message, metadata);
   if (retryDelay) error.details.push({ desc: RetryInfoSchema, value: { retryDelay } });
+  for (const { typeUrl, value } of details) error.details.push({ type: typeUrl.replace(/.*\//, ""), value });
   return error;
 }
 
