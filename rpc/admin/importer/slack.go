@@ -4,8 +4,6 @@ import (
 	"archive/zip"
 	"bytes"
 	"cmp"
-	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"path"
@@ -16,7 +14,6 @@ import (
 
 	"golang.org/x/text/unicode/norm"
 
-	"example.com/chat/internal/base/textinput"
 	"example.com/chat/rpc/admin/internal/migration"
 	"example.com/chat/rpc/internal/slack"
 	"example.com/chat/rpc/internal/text"
@@ -29,6 +26,9 @@ const (
 	maxChannelBytes = 8 << 20
 	// maxMemberships limits the members of all channels together.
 	maxMemberships = 5_000_000
+	// maxUserFieldBytes limits the ID and each name of a user, which stay in memory.
+	// The cluster stores no longer name.
+	maxUserFieldBytes = 256
 )
 
 // slackExport is the ZIP export of a Slack workspace. It has lists of users and
@@ -147,22 +147,23 @@ func (e *slackExport) readUsers(yield func(record) error) (err error) {
 		}
 	}
 
-	var ids []string
-	var users []record
+	type listedUser struct {
+		at                    place
+		id, name, displayName string
+	}
+
+	var users []listedUser
 	add := func(u *user, at place, _ []byte) error {
+		if max(len(u.ID), len(u.Name)) > maxUserFieldBytes {
+			return fmt.Errorf("%v: the ID or the name is longer than %d bytes; shorten it", at, maxUserFieldBytes)
+		}
 		if _, isListed := e.deactivated[u.ID]; !isListed {
 			e.deactivated[u.ID] = u.Deleted
 		}
 		if u.Name != "" && e.names[u.ID] == "" {
 			e.names[u.ID] = u.Name
 			e.nameCounts[strings.ToLower(u.Name)]++
-			ids = append(ids, u.ID)
-			users = append(users, record{
-				place:       at,
-				user:        u.Name,
-				sourceID:    "slack:" + u.ID,
-				displayName: u.Profile.RealName,
-			})
+			users = append(users, listedUser{at, u.ID, u.Name, shortenName(u.Profile.RealName)})
 		}
 		return nil
 	}
@@ -173,14 +174,16 @@ func (e *slackExport) readUsers(yield func(record) error) (err error) {
 	}
 
 	displayNames := map[string]string{}
-	for i, r := range users {
+	for _, u := range users {
+		r := record{place: u.at, user: u.name, sourceID: "slack:" + u.id, displayName: u.displayName}
+
 		// Users of connected workspaces can have the same name. With one
 		// account, each would read the rooms of the other.
 		if e.nameCounts[strings.ToLower(r.user)] > 1 {
-			r.user = e.unusedName(r.user + "." + ids[i])
+			r.user = e.unusedName(r.user + "." + u.id)
 			r.note = "several users have this name, so each gets the name NAME.ID"
 			r.kind = cleaned
-			e.names[ids[i]] = r.user
+			e.names[u.id] = r.user
 		}
 		displayNames[r.user] = r.displayName
 		if err := yield(r); err != nil {
@@ -192,6 +195,14 @@ func (e *slackExport) readUsers(yield func(record) error) (err error) {
 		e.labels, err = e.findLabels(displayNames)
 	}
 	return err
+}
+
+// shortenName cuts a long display name, and does not keep the rest in memory.
+func shortenName(name string) string {
+	if len(name) <= maxUserFieldBytes {
+		return name
+	}
+	return strings.Clone(strings.ToValidUTF8(name[:maxUserFieldBytes], ""))
 }
 
 // name returns the name of a user or a channel, or the ID if the export does
@@ -269,7 +280,7 @@ func (e *slackExport) readDay(in room, f *zip.File, yield func(record) error) er
 
 	var elements []element
 	err := decodeList(e, f, maxRecordBytes, func(m *struct{ TS string }, at place, content []byte) error {
-		elements = append(elements, element{parseSlackTime(m.TS), at, content})
+		elements = append(elements, element{parseSlackTime(m.TS), at, bytes.Clone(content)})
 		return nil
 	})
 	if err != nil {
@@ -299,63 +310,6 @@ func (e *slackExport) readDay(in room, f *zip.File, yield func(record) error) er
 		if err := yield(rec); err != nil {
 			return err
 		}
-	}
-	return nil
-}
-
-// decodeList calls visit for each element of an entry with a JSON list, and
-// passes the JSON of the element, too.
-func decodeList[T any](e *slackExport, f *zip.File, maxBytes int64, visit func(*T, place, []byte) error) error {
-	at := place{f.Name, 1}
-	content, err := readEntry(f)
-	corrupt := func(err error) error {
-		if errors.As(err, new(*json.SyntaxError)) { // the offset of a decoder omits its tokens
-			err = cmp.Or(textinput.WithLine(json.Unmarshal(content, new(json.RawMessage)), content), err)
-			return fmt.Errorf("%q is corrupt in %w; correct it, or download the export again", f.Name, err)
-		}
-		return fmt.Errorf("%v is corrupt or truncated (%w); download the export again", at, err)
-	}
-	if err != nil {
-		return corrupt(err)
-	}
-	e.done += int64(f.UncompressedSize64)
-
-	// The decoder keeps a whole element in memory, so each one has a limit.
-	limited := &io.LimitedReader{R: bytes.NewReader(content), N: maxBytes}
-	d := json.NewDecoder(limited)
-	if first, err := d.Token(); first != json.Delim('[') {
-		return corrupt(cmp.Or(err, errors.New("not a list")))
-	}
-
-	counted := 0 // the offset up to which at.line has counted the lines
-	for count := 0; d.More(); count++ {
-		rest := bytes.TrimLeft(content[d.InputOffset():], ", \t\r\n")
-		start := len(content) - len(rest)
-		at.line += bytes.Count(content[counted:start], []byte("\n"))
-		counted = start
-
-		limited.N = maxBytes
-		if count == maxListLength {
-			return fmt.Errorf("%q has more than %d elements; split the export, or convert it to JSON Lines", f.Name, maxListLength)
-		}
-
-		var element T
-		switch err := d.Decode(&element); {
-		case err != nil && limited.N == 0:
-			return fmt.Errorf("%v is too large, because an element has more than %d MiB; shorten or remove it", at, maxBytes>>20)
-		case err != nil:
-			return corrupt(err)
-		}
-		if err := visit(&element, at, content[start:d.InputOffset()]); err != nil {
-			return err
-		}
-	}
-
-	if _, err := d.Token(); err != nil {
-		return corrupt(err)
-	}
-	if len(bytes.TrimSpace(content[d.InputOffset():])) > 0 { // such as a second list
-		return corrupt(json.Unmarshal(content, new(json.RawMessage)))
 	}
 	return nil
 }

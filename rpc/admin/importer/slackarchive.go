@@ -223,14 +223,3 @@ func mayHaveMessages(f *zip.File) bool {
 	head, err := io.ReadAll(io.LimitReader(textinput.NewReader(r), 64<<10))
 	return err != nil || bytes.Contains(head, []byte(`"ts"`))
 }
-
-// readEntry expands an entry whose size addEntry has checked.
-func readEntry(f *zip.File) ([]byte, error) {
-	r, err := f.Open()
-	if err != nil {
-		return nil, err
-	}
-	content := bytes.NewBuffer(make([]byte, 0, f.UncompressedSize64+bytes.MinRead))
-	_, err = content.ReadFrom(textinput.NewReader(r))
-	return content.Bytes(), errors.Join(err, r.Close())
-}
