@@ -24,7 +24,10 @@
 //     kill with a burst, this time counts from the kill.
 //   - all-live: until all clients stay live.
 //   - elections: the number of new terms.
-//   - out-of-order: messages that arrived after a later one of their sender.
+//   - out-of-order: messages that arrived after a later one of their sender,
+//     although their send had not failed.
+//   - failed-but-late: the same for failed sends, which the cluster may still
+//     commit after the sender has continued with its next message.
 //   - overdue: messages that have waited for over 2 s when the run ends.
 package main
 
@@ -153,7 +156,7 @@ var pagesScript []byte
 // runs all clients. A child prints its first line when it is ready, and exits
 // when its input is closed.
 type experiment struct {
-	ledger
+	*ledger
 	children          []child
 	starting, running sync.WaitGroup
 	fail              context.CancelCauseFunc // kills all children
@@ -177,7 +180,7 @@ func runExperiment(ctx context.Context) {
 		groups = append(groups, group)
 	}
 
-	e := &experiment{ledger: ledger{sentAt: map[message]time.Time{}, highest: map[int]int{}}}
+	e := &experiment{ledger: newLedger()}
 	ctx, e.fail = context.WithCancelCause(ctx)
 	defer e.running.Wait()
 	defer e.fail(nil)

@@ -122,16 +122,22 @@ async function openPage({ Client, Mirror }, index) {
   return { mirror, key };
 }
 
+// A failed message is reported once. It leaves its outbox if it arrives after all.
+const failedTexts = new Set();
+
 function reportUsage(pages) {
   let live = 0;
-  let failed = 0;
   for (const { mirror, key } of pages) {
     if (mirror.state === "live") live++;
-    for (const message of mirror.get(key)?.outgoing ?? []) if (message.error) failed++;
+    for (const { error, request } of mirror.get(key)?.outgoing ?? []) {
+      if (!error || failedTexts.has(request.text)) continue;
+      failedTexts.add(request.text);
+      print("failed", request.text);
+    }
   }
 
   const busyMillis = Math.round(performance.eventLoopUtilization().active);
-  print("usage", live, failed, totals.socketCalls, totals.httpCalls, totals.connections, busyMillis);
+  print("usage", live, failedTexts.size, totals.socketCalls, totals.httpCalls, totals.connections, busyMillis);
 }
 
 async function main() {

@@ -28,11 +28,17 @@ type message struct{ sender, number int }
 
 // ledger keeps the figures that the children report.
 type ledger struct {
-	mu                    sync.Mutex
-	current               second
-	sentAt                map[message]time.Time // until the delivery
-	highest               map[int]int           // delivered number, by sender
-	duplicates, reordered int
+	mu         sync.Mutex
+	current    second
+	sentAt     map[message]time.Time // until the delivery
+	highest    map[int]int           // delivered number, by sender
+	hasFailed  map[message]bool
+	overtaken  []message // delivered after a later message of their sender
+	duplicates int
+}
+
+func newLedger() *ledger {
+	return &ledger{sentAt: map[message]time.Time{}, highest: map[int]int{}, hasFailed: map[message]bool{}}
 }
 
 // record processes a line of a child. A TEXT is a line of the crowd's input, and
@@ -41,6 +47,7 @@ type ledger struct {
 //	status NUMBERS  a node's index, its term, and whether it is the leader
 //	usage NUMBERS   the state of the crowd; for Go clients, socket calls are RPCs
 //	sent TEXT       user i has passed the text to its client
+//	failed TEXT     that client has given up sending the text
 //	delivered TEXT  the client of user i^1 has received the text
 func (l *ledger) record(line string) error {
 	l.mu.Lock()
@@ -70,17 +77,32 @@ func (l *ledger) record(line string) error {
 	case kind == "sent":
 		l.sentAt[m] = time.Now()
 		s.offered++
+	case kind == "failed":
+		l.hasFailed[m] = true
 	case !isWaiting:
 		l.duplicates++
 	default:
 		delete(l.sentAt, m)
 		s.latencies = append(s.latencies, time.Since(sentAt))
 		if m.number < l.highest[m.sender] {
-			l.reordered++
+			l.overtaken = append(l.overtaken, m)
 		}
 		l.highest[m.sender] = max(l.highest[m.sender], m.number)
 	}
 	return err
+}
+
+// countOvertaken counts the messages that arrived late. The order is only
+// promised for those whose send has not failed. The caller holds the lock.
+func (l *ledger) countOvertaken() (outOfOrder, failedButLate int) {
+	for _, m := range l.overtaken {
+		if l.hasFailed[m] {
+			failedButLate++
+		} else {
+			outOfOrder++
+		}
+	}
+	return outOfOrder, failedButLate
 }
 
 func (l *ledger) takeSecond() second {
@@ -145,10 +167,11 @@ func (l *ledger) printResult(history []second) {
 		}
 	}
 
+	outOfOrder, failedButLate := l.countOvertaken()
 	fmt.Printf("result: recovery=%s resumed=%s all-live=%s burst-delivered/s=%s elections=%d "+
-		"failed=%d duplicates=%d out-of-order=%d overdue=%d\n",
+		"failed=%d failed-but-late=%d duplicates=%d out-of-order=%d overdue=%d\n",
 		formatRecovery(after, isSlow), resumed, formatRecovery(after, lacksClients), burst, last.term-first.term,
-		last.failed, l.duplicates, l.reordered, overdue)
+		last.failed, failedButLate, l.duplicates, outOfOrder, overdue)
 }
 
 // formatRecovery returns the time until the end of the last bad second, or

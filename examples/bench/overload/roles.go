@@ -180,7 +180,12 @@ func (g *goClients) connect(ctx context.Context, user int, texts <-chan string) 
 		room := client.ToKey(fmt.Sprint("r", user/roomSize))
 		for text := range texts {
 			_, err := c.Send(ctx, room, client.Draft{Text: text})
-			if err != nil && g.failed.Add(1) == 1 {
+			if err == nil {
+				continue
+			}
+
+			fmt.Println("failed", text)
+			if g.failed.Add(1) == 1 {
 				log.Print("first failed send: ", err)
 			}
 		}
