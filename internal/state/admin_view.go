@@ -19,8 +19,21 @@ func (v *View) ManagedRooms(account, above uint64, limit int, q *NameQuery, f fu
 	if account != 0 {
 		return v.managedRoomsOf(account, above, limit, q, f)
 	}
+	return v.listedRooms(kindPrefix(keyRoom), above, limit, q, f)
+}
 
-	return v.searchRooms(q).scanIDs(kindPrefix(keyRoom), above, limit, func(id uint64) bool {
+// HeldRooms is [View.ManagedRooms] for the rooms on a legal hold. With an
+// account, its limit also counts the other rooms of that account.
+func (v *View) HeldRooms(account, above uint64, limit int, q *NameQuery, f func(Room) bool) (next uint64, err error) {
+	if account != 0 {
+		return v.managedRoomsOf(account, above, limit, q, func(r Room) bool { return !r.LegalHold || f(r) })
+	}
+	return v.listedRooms(legalHoldPrefix(), above, limit, q, f)
+}
+
+// listedRooms reads the rooms whose IDs follow a prefix in the keys of a list.
+func (v *View) listedRooms(prefix []byte, above uint64, limit int, q *NameQuery, f func(Room) bool) (next uint64, err error) {
+	return v.searchRooms(q).scanIDs(prefix, above, limit, func(id uint64) bool {
 		rec := v.room(id)
 		if !isManaged(rec) {
 			return true
@@ -78,6 +91,34 @@ func (v *View) managedRoomOf(account, id uint64) (r Room, isListed bool) {
 
 // HasRoom reports whether a room exists, and is neither deleted nor a thread.
 func (v *View) HasRoom(room uint64) (bool, error) { return isManaged(v.room(room)), v.err }
+
+// DeletionPreview is what [AdminDeleteAccount] would find for a name.
+type DeletionPreview struct {
+	IsDeleted  bool // a deleted account holds the name
+	IsErasable bool // an erasure would find a deleted account
+
+	// These are rooms whose hold forbids the deletion and the erasure, or 0.
+	HeldRoom, ErasureHeldRoom uint64
+}
+
+// PreviewDeletion examines the present and the deleted accounts with a name.
+func (v *View) PreviewDeletion(name string) (DeletionPreview, error) {
+	erasable := v.skeleton(erasableNameHash(name)).ErasableAccounts
+	p := DeletionPreview{IsDeleted: v.isDeletedName(name), IsErasable: len(erasable) > 0}
+
+	var holds holdSearch
+	if account := v.accountID(name); account != 0 {
+		p.HeldRoom = holds.findHeldRoom(&v.reader, account)
+	}
+
+	p.ErasureHeldRoom = p.HeldRoom
+	for _, account := range erasable {
+		if p.ErasureHeldRoom == 0 {
+			p.ErasureHeldRoom = holds.findHeldRoom(&v.reader, account)
+		}
+	}
+	return p, v.err
+}
 
 // ManagedReport is a report with the data that only operators need.
 type ManagedReport struct {

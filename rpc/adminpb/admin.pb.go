@@ -291,11 +291,13 @@ type ListAccountsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Parts of the name or of the display name; see
 	// raftchat.v1.ListAccountsRequest.
-	Pattern       string `protobuf:"bytes,1,opt,name=pattern,proto3" json:"pattern,omitempty"`
-	PageSize      int32  `protobuf:"varint,2,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
-	PageToken     string `protobuf:"bytes,3,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Pattern   string `protobuf:"bytes,1,opt,name=pattern,proto3" json:"pattern,omitempty"`
+	PageSize  int32  `protobuf:"varint,2,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
+	PageToken string `protobuf:"bytes,3,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
+	// Also say what DeleteAccount would find, if the pattern were its user.
+	PreviewDeletion bool `protobuf:"varint,4,opt,name=preview_deletion,json=previewDeletion,proto3" json:"preview_deletion,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *ListAccountsRequest) Reset() {
@@ -349,13 +351,22 @@ func (x *ListAccountsRequest) GetPageToken() string {
 	return ""
 }
 
+func (x *ListAccountsRequest) GetPreviewDeletion() bool {
+	if x != nil {
+		return x.PreviewDeletion
+	}
+	return false
+}
+
 type ListAccountsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// In the order that the method describes.
 	Accounts      []*ManagedAccount `protobuf:"bytes,1,rep,name=accounts,proto3" json:"accounts,omitempty"`
 	NextPageToken string            `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	// Only set with preview_deletion.
+	DeletionPreview *DeletionPreview `protobuf:"bytes,3,opt,name=deletion_preview,json=deletionPreview,proto3" json:"deletion_preview,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *ListAccountsResponse) Reset() {
@@ -402,6 +413,86 @@ func (x *ListAccountsResponse) GetNextPageToken() string {
 	return ""
 }
 
+func (x *ListAccountsResponse) GetDeletionPreview() *DeletionPreview {
+	if x != nil {
+		return x.DeletionPreview
+	}
+	return nil
+}
+
+// DeletionPreview is what DeleteAccount would find for a name.
+type DeletionPreview struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Whether an account with this name was deleted in the last 30 days.
+	Deleted bool `protobuf:"varint,1,opt,name=deleted,proto3" json:"deleted,omitempty"`
+	// Whether DeleteAccountRequest.erase can still erase a deleted account.
+	Erasable bool `protobuf:"varint,2,opt,name=erasable,proto3" json:"erasable,omitempty"`
+	// A room whose legal hold forbids the deletion, or empty.
+	HeldRoomId string `protobuf:"bytes,3,opt,name=held_room_id,json=heldRoomId,proto3" json:"held_room_id,omitempty"`
+	// The same with erase, which also concerns deleted accounts with this name.
+	ErasureHeldRoomId string `protobuf:"bytes,4,opt,name=erasure_held_room_id,json=erasureHeldRoomId,proto3" json:"erasure_held_room_id,omitempty"`
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
+}
+
+func (x *DeletionPreview) Reset() {
+	*x = DeletionPreview{}
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DeletionPreview) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DeletionPreview) ProtoMessage() {}
+
+func (x *DeletionPreview) ProtoReflect() protoreflect.Message {
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DeletionPreview.ProtoReflect.Descriptor instead.
+func (*DeletionPreview) Descriptor() ([]byte, []int) {
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *DeletionPreview) GetDeleted() bool {
+	if x != nil {
+		return x.Deleted
+	}
+	return false
+}
+
+func (x *DeletionPreview) GetErasable() bool {
+	if x != nil {
+		return x.Erasable
+	}
+	return false
+}
+
+func (x *DeletionPreview) GetHeldRoomId() string {
+	if x != nil {
+		return x.HeldRoomId
+	}
+	return ""
+}
+
+func (x *DeletionPreview) GetErasureHeldRoomId() string {
+	if x != nil {
+		return x.ErasureHeldRoomId
+	}
+	return ""
+}
+
 type ListLargestAccountsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The number of accounts, with the default and the maximum of other lists.
@@ -412,7 +503,7 @@ type ListLargestAccountsRequest struct {
 
 func (x *ListLargestAccountsRequest) Reset() {
 	*x = ListLargestAccountsRequest{}
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[5]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -424,7 +515,7 @@ func (x *ListLargestAccountsRequest) String() string {
 func (*ListLargestAccountsRequest) ProtoMessage() {}
 
 func (x *ListLargestAccountsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[5]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -437,7 +528,7 @@ func (x *ListLargestAccountsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListLargestAccountsRequest.ProtoReflect.Descriptor instead.
 func (*ListLargestAccountsRequest) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{5}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *ListLargestAccountsRequest) GetPageSize() int32 {
@@ -457,7 +548,7 @@ type ListLargestAccountsResponse struct {
 
 func (x *ListLargestAccountsResponse) Reset() {
 	*x = ListLargestAccountsResponse{}
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[6]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -469,7 +560,7 @@ func (x *ListLargestAccountsResponse) String() string {
 func (*ListLargestAccountsResponse) ProtoMessage() {}
 
 func (x *ListLargestAccountsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[6]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -482,7 +573,7 @@ func (x *ListLargestAccountsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListLargestAccountsResponse.ProtoReflect.Descriptor instead.
 func (*ListLargestAccountsResponse) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{6}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *ListLargestAccountsResponse) GetAccounts() []*ManagedAccount {
@@ -510,7 +601,7 @@ type CreateAccountRequest struct {
 
 func (x *CreateAccountRequest) Reset() {
 	*x = CreateAccountRequest{}
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[7]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -522,7 +613,7 @@ func (x *CreateAccountRequest) String() string {
 func (*CreateAccountRequest) ProtoMessage() {}
 
 func (x *CreateAccountRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[7]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -535,7 +626,7 @@ func (x *CreateAccountRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateAccountRequest.ProtoReflect.Descriptor instead.
 func (*CreateAccountRequest) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{7}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *CreateAccountRequest) GetOperationId() string {
@@ -583,7 +674,7 @@ type CreateAccountResponse struct {
 
 func (x *CreateAccountResponse) Reset() {
 	*x = CreateAccountResponse{}
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[8]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -595,7 +686,7 @@ func (x *CreateAccountResponse) String() string {
 func (*CreateAccountResponse) ProtoMessage() {}
 
 func (x *CreateAccountResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[8]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -608,7 +699,7 @@ func (x *CreateAccountResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateAccountResponse.ProtoReflect.Descriptor instead.
 func (*CreateAccountResponse) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{8}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *CreateAccountResponse) GetAccount() *ManagedAccount {
@@ -645,7 +736,7 @@ type UpdateAccountRequest struct {
 
 func (x *UpdateAccountRequest) Reset() {
 	*x = UpdateAccountRequest{}
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[9]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -657,7 +748,7 @@ func (x *UpdateAccountRequest) String() string {
 func (*UpdateAccountRequest) ProtoMessage() {}
 
 func (x *UpdateAccountRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[9]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -670,7 +761,7 @@ func (x *UpdateAccountRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateAccountRequest.ProtoReflect.Descriptor instead.
 func (*UpdateAccountRequest) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{9}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *UpdateAccountRequest) GetOperationId() string {
@@ -739,14 +830,17 @@ func (x *UpdateAccountRequest) GetFileQuotaBytes() int64 {
 type UpdateAccountResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The account after the call.
-	Account       *ManagedAccount `protobuf:"bytes,1,opt,name=account,proto3" json:"account,omitempty"`
+	Account *ManagedAccount `protobuf:"bytes,1,opt,name=account,proto3" json:"account,omitempty"`
+	// Whether the call has created the account in order to disable it. Either the
+	// user has never made a call, or the ID is misspelled.
+	Created       bool `protobuf:"varint,2,opt,name=created,proto3" json:"created,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *UpdateAccountResponse) Reset() {
 	*x = UpdateAccountResponse{}
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[10]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -758,7 +852,7 @@ func (x *UpdateAccountResponse) String() string {
 func (*UpdateAccountResponse) ProtoMessage() {}
 
 func (x *UpdateAccountResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[10]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -771,7 +865,7 @@ func (x *UpdateAccountResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateAccountResponse.ProtoReflect.Descriptor instead.
 func (*UpdateAccountResponse) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{10}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *UpdateAccountResponse) GetAccount() *ManagedAccount {
@@ -779,6 +873,13 @@ func (x *UpdateAccountResponse) GetAccount() *ManagedAccount {
 		return x.Account
 	}
 	return nil
+}
+
+func (x *UpdateAccountResponse) GetCreated() bool {
+	if x != nil {
+		return x.Created
+	}
+	return false
 }
 
 type CreateTokenRequest struct {
@@ -793,7 +894,7 @@ type CreateTokenRequest struct {
 
 func (x *CreateTokenRequest) Reset() {
 	*x = CreateTokenRequest{}
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[11]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -805,7 +906,7 @@ func (x *CreateTokenRequest) String() string {
 func (*CreateTokenRequest) ProtoMessage() {}
 
 func (x *CreateTokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[11]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -818,7 +919,7 @@ func (x *CreateTokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateTokenRequest.ProtoReflect.Descriptor instead.
 func (*CreateTokenRequest) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{11}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *CreateTokenRequest) GetUser() string {
@@ -846,7 +947,7 @@ type CreateTokenResponse struct {
 
 func (x *CreateTokenResponse) Reset() {
 	*x = CreateTokenResponse{}
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[12]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -858,7 +959,7 @@ func (x *CreateTokenResponse) String() string {
 func (*CreateTokenResponse) ProtoMessage() {}
 
 func (x *CreateTokenResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[12]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -871,7 +972,7 @@ func (x *CreateTokenResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateTokenResponse.ProtoReflect.Descriptor instead.
 func (*CreateTokenResponse) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{12}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *CreateTokenResponse) GetToken() string {
@@ -895,7 +996,7 @@ type DeleteAccountRequest struct {
 
 func (x *DeleteAccountRequest) Reset() {
 	*x = DeleteAccountRequest{}
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[13]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -907,7 +1008,7 @@ func (x *DeleteAccountRequest) String() string {
 func (*DeleteAccountRequest) ProtoMessage() {}
 
 func (x *DeleteAccountRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[13]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -920,7 +1021,7 @@ func (x *DeleteAccountRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteAccountRequest.ProtoReflect.Descriptor instead.
 func (*DeleteAccountRequest) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{13}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *DeleteAccountRequest) GetOperationId() string {
@@ -952,7 +1053,7 @@ type DeleteAccountResponse struct {
 
 func (x *DeleteAccountResponse) Reset() {
 	*x = DeleteAccountResponse{}
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[14]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -964,7 +1065,7 @@ func (x *DeleteAccountResponse) String() string {
 func (*DeleteAccountResponse) ProtoMessage() {}
 
 func (x *DeleteAccountResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[14]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -977,7 +1078,7 @@ func (x *DeleteAccountResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteAccountResponse.ProtoReflect.Descriptor instead.
 func (*DeleteAccountResponse) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{14}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{15}
 }
 
 type ReleaseNameRequest struct {
@@ -991,7 +1092,7 @@ type ReleaseNameRequest struct {
 
 func (x *ReleaseNameRequest) Reset() {
 	*x = ReleaseNameRequest{}
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[15]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1003,7 +1104,7 @@ func (x *ReleaseNameRequest) String() string {
 func (*ReleaseNameRequest) ProtoMessage() {}
 
 func (x *ReleaseNameRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[15]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1016,7 +1117,7 @@ func (x *ReleaseNameRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseNameRequest.ProtoReflect.Descriptor instead.
 func (*ReleaseNameRequest) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{15}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ReleaseNameRequest) GetOperationId() string {
@@ -1041,7 +1142,7 @@ type ReleaseNameResponse struct {
 
 func (x *ReleaseNameResponse) Reset() {
 	*x = ReleaseNameResponse{}
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[16]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1053,7 +1154,7 @@ func (x *ReleaseNameResponse) String() string {
 func (*ReleaseNameResponse) ProtoMessage() {}
 
 func (x *ReleaseNameResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[16]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1066,7 +1167,7 @@ func (x *ReleaseNameResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseNameResponse.ProtoReflect.Descriptor instead.
 func (*ReleaseNameResponse) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{16}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{17}
 }
 
 type ListRoomsRequest struct {
@@ -1079,14 +1180,17 @@ type ListRoomsRequest struct {
 	// List only the rooms in which this user has a role, and those in which an
 	// erasure of the user may remove something, such as a room that the user has
 	// left. Room.role tells them apart.
-	User          string `protobuf:"bytes,4,opt,name=user,proto3" json:"user,omitempty"`
+	User string `protobuf:"bytes,4,opt,name=user,proto3" json:"user,omitempty"`
+	// List only the rooms on a legal hold. A node of an earlier version ignores
+	// this field, so check Room.legal_hold during an upgrade.
+	LegalHold     bool `protobuf:"varint,5,opt,name=legal_hold,json=legalHold,proto3" json:"legal_hold,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ListRoomsRequest) Reset() {
 	*x = ListRoomsRequest{}
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[17]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1098,7 +1202,7 @@ func (x *ListRoomsRequest) String() string {
 func (*ListRoomsRequest) ProtoMessage() {}
 
 func (x *ListRoomsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[17]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1111,7 +1215,7 @@ func (x *ListRoomsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRoomsRequest.ProtoReflect.Descriptor instead.
 func (*ListRoomsRequest) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{17}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *ListRoomsRequest) GetPattern() string {
@@ -1142,6 +1246,13 @@ func (x *ListRoomsRequest) GetUser() string {
 	return ""
 }
 
+func (x *ListRoomsRequest) GetLegalHold() bool {
+	if x != nil {
+		return x.LegalHold
+	}
+	return false
+}
+
 type ListRoomsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// If the request names a user, role and peer are set for that user.
@@ -1155,7 +1266,7 @@ type ListRoomsResponse struct {
 
 func (x *ListRoomsResponse) Reset() {
 	*x = ListRoomsResponse{}
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[18]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1167,7 +1278,7 @@ func (x *ListRoomsResponse) String() string {
 func (*ListRoomsResponse) ProtoMessage() {}
 
 func (x *ListRoomsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[18]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1180,7 +1291,7 @@ func (x *ListRoomsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRoomsResponse.ProtoReflect.Descriptor instead.
 func (*ListRoomsResponse) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{18}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *ListRoomsResponse) GetRooms() []*chatpb.Room {
@@ -1210,7 +1321,7 @@ type ListMembersRequest struct {
 
 func (x *ListMembersRequest) Reset() {
 	*x = ListMembersRequest{}
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[19]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1222,7 +1333,7 @@ func (x *ListMembersRequest) String() string {
 func (*ListMembersRequest) ProtoMessage() {}
 
 func (x *ListMembersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[19]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1235,7 +1346,7 @@ func (x *ListMembersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMembersRequest.ProtoReflect.Descriptor instead.
 func (*ListMembersRequest) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{19}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *ListMembersRequest) GetRoomId() string {
@@ -1277,7 +1388,7 @@ type ListMembersResponse struct {
 
 func (x *ListMembersResponse) Reset() {
 	*x = ListMembersResponse{}
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[20]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1289,7 +1400,7 @@ func (x *ListMembersResponse) String() string {
 func (*ListMembersResponse) ProtoMessage() {}
 
 func (x *ListMembersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[20]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1302,7 +1413,7 @@ func (x *ListMembersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMembersResponse.ProtoReflect.Descriptor instead.
 func (*ListMembersResponse) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{20}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *ListMembersResponse) GetMembers() []*chatpb.Member {
@@ -1337,7 +1448,7 @@ type SetRoleRequest struct {
 
 func (x *SetRoleRequest) Reset() {
 	*x = SetRoleRequest{}
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[21]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1349,7 +1460,7 @@ func (x *SetRoleRequest) String() string {
 func (*SetRoleRequest) ProtoMessage() {}
 
 func (x *SetRoleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[21]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1362,7 +1473,7 @@ func (x *SetRoleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRoleRequest.ProtoReflect.Descriptor instead.
 func (*SetRoleRequest) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{21}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *SetRoleRequest) GetOperationId() string {
@@ -1408,7 +1519,7 @@ type SetRoleResponse struct {
 
 func (x *SetRoleResponse) Reset() {
 	*x = SetRoleResponse{}
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[22]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1420,7 +1531,7 @@ func (x *SetRoleResponse) String() string {
 func (*SetRoleResponse) ProtoMessage() {}
 
 func (x *SetRoleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[22]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1433,7 +1544,7 @@ func (x *SetRoleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRoleResponse.ProtoReflect.Descriptor instead.
 func (*SetRoleResponse) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{22}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{23}
 }
 
 // SetRecordKeepingRequest changes only the fields that are set.
@@ -1451,7 +1562,7 @@ type SetRecordKeepingRequest struct {
 
 func (x *SetRecordKeepingRequest) Reset() {
 	*x = SetRecordKeepingRequest{}
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[23]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1463,7 +1574,7 @@ func (x *SetRecordKeepingRequest) String() string {
 func (*SetRecordKeepingRequest) ProtoMessage() {}
 
 func (x *SetRecordKeepingRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[23]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1476,7 +1587,7 @@ func (x *SetRecordKeepingRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRecordKeepingRequest.ProtoReflect.Descriptor instead.
 func (*SetRecordKeepingRequest) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{23}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *SetRecordKeepingRequest) GetOperationId() string {
@@ -1517,7 +1628,7 @@ type SetRecordKeepingResponse struct {
 
 func (x *SetRecordKeepingResponse) Reset() {
 	*x = SetRecordKeepingResponse{}
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[24]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1529,7 +1640,7 @@ func (x *SetRecordKeepingResponse) String() string {
 func (*SetRecordKeepingResponse) ProtoMessage() {}
 
 func (x *SetRecordKeepingResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[24]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1542,7 +1653,7 @@ func (x *SetRecordKeepingResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRecordKeepingResponse.ProtoReflect.Descriptor instead.
 func (*SetRecordKeepingResponse) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{24}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *SetRecordKeepingResponse) GetRoom() *chatpb.Room {
@@ -1562,7 +1673,7 @@ type DeleteRoomRequest struct {
 
 func (x *DeleteRoomRequest) Reset() {
 	*x = DeleteRoomRequest{}
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[25]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1574,7 +1685,7 @@ func (x *DeleteRoomRequest) String() string {
 func (*DeleteRoomRequest) ProtoMessage() {}
 
 func (x *DeleteRoomRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[25]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1587,7 +1698,7 @@ func (x *DeleteRoomRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteRoomRequest.ProtoReflect.Descriptor instead.
 func (*DeleteRoomRequest) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{25}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *DeleteRoomRequest) GetOperationId() string {
@@ -1612,7 +1723,7 @@ type DeleteRoomResponse struct {
 
 func (x *DeleteRoomResponse) Reset() {
 	*x = DeleteRoomResponse{}
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[26]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1624,7 +1735,7 @@ func (x *DeleteRoomResponse) String() string {
 func (*DeleteRoomResponse) ProtoMessage() {}
 
 func (x *DeleteRoomResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[26]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1637,7 +1748,7 @@ func (x *DeleteRoomResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteRoomResponse.ProtoReflect.Descriptor instead.
 func (*DeleteRoomResponse) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{26}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{27}
 }
 
 type DeleteMessagesRequest struct {
@@ -1656,7 +1767,7 @@ type DeleteMessagesRequest struct {
 
 func (x *DeleteMessagesRequest) Reset() {
 	*x = DeleteMessagesRequest{}
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[27]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1668,7 +1779,7 @@ func (x *DeleteMessagesRequest) String() string {
 func (*DeleteMessagesRequest) ProtoMessage() {}
 
 func (x *DeleteMessagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[27]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1681,7 +1792,7 @@ func (x *DeleteMessagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteMessagesRequest.ProtoReflect.Descriptor instead.
 func (*DeleteMessagesRequest) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{27}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *DeleteMessagesRequest) GetOperationId() string {
@@ -1720,7 +1831,7 @@ type DeleteMessagesResponse struct {
 
 func (x *DeleteMessagesResponse) Reset() {
 	*x = DeleteMessagesResponse{}
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[28]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1732,7 +1843,7 @@ func (x *DeleteMessagesResponse) String() string {
 func (*DeleteMessagesResponse) ProtoMessage() {}
 
 func (x *DeleteMessagesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[28]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1745,7 +1856,7 @@ func (x *DeleteMessagesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteMessagesResponse.ProtoReflect.Descriptor instead.
 func (*DeleteMessagesResponse) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{28}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{29}
 }
 
 type ListReportsRequest struct {
@@ -1760,7 +1871,7 @@ type ListReportsRequest struct {
 
 func (x *ListReportsRequest) Reset() {
 	*x = ListReportsRequest{}
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[29]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1772,7 +1883,7 @@ func (x *ListReportsRequest) String() string {
 func (*ListReportsRequest) ProtoMessage() {}
 
 func (x *ListReportsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[29]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1785,7 +1896,7 @@ func (x *ListReportsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListReportsRequest.ProtoReflect.Descriptor instead.
 func (*ListReportsRequest) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{29}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *ListReportsRequest) GetPageSize() int32 {
@@ -1820,7 +1931,7 @@ type ListReportsResponse struct {
 
 func (x *ListReportsResponse) Reset() {
 	*x = ListReportsResponse{}
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[30]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1832,7 +1943,7 @@ func (x *ListReportsResponse) String() string {
 func (*ListReportsResponse) ProtoMessage() {}
 
 func (x *ListReportsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[30]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1845,7 +1956,7 @@ func (x *ListReportsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListReportsResponse.ProtoReflect.Descriptor instead.
 func (*ListReportsResponse) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{30}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *ListReportsResponse) GetReports() []*ManagedReport {
@@ -1875,7 +1986,7 @@ type ResolveReportRequest struct {
 
 func (x *ResolveReportRequest) Reset() {
 	*x = ResolveReportRequest{}
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[31]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1887,7 +1998,7 @@ func (x *ResolveReportRequest) String() string {
 func (*ResolveReportRequest) ProtoMessage() {}
 
 func (x *ResolveReportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[31]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1900,7 +2011,7 @@ func (x *ResolveReportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResolveReportRequest.ProtoReflect.Descriptor instead.
 func (*ResolveReportRequest) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{31}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *ResolveReportRequest) GetOperationId() string {
@@ -1932,7 +2043,7 @@ type ResolveReportResponse struct {
 
 func (x *ResolveReportResponse) Reset() {
 	*x = ResolveReportResponse{}
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[32]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1944,7 +2055,7 @@ func (x *ResolveReportResponse) String() string {
 func (*ResolveReportResponse) ProtoMessage() {}
 
 func (x *ResolveReportResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[32]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1957,7 +2068,7 @@ func (x *ResolveReportResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResolveReportResponse.ProtoReflect.Descriptor instead.
 func (*ResolveReportResponse) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{32}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{33}
 }
 
 type GetSettingsRequest struct {
@@ -1968,7 +2079,7 @@ type GetSettingsRequest struct {
 
 func (x *GetSettingsRequest) Reset() {
 	*x = GetSettingsRequest{}
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[33]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1980,7 +2091,7 @@ func (x *GetSettingsRequest) String() string {
 func (*GetSettingsRequest) ProtoMessage() {}
 
 func (x *GetSettingsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[33]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1993,7 +2104,7 @@ func (x *GetSettingsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetSettingsRequest.ProtoReflect.Descriptor instead.
 func (*GetSettingsRequest) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{33}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{34}
 }
 
 type GetSettingsResponse struct {
@@ -2011,7 +2122,7 @@ type GetSettingsResponse struct {
 
 func (x *GetSettingsResponse) Reset() {
 	*x = GetSettingsResponse{}
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[34]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2023,7 +2134,7 @@ func (x *GetSettingsResponse) String() string {
 func (*GetSettingsResponse) ProtoMessage() {}
 
 func (x *GetSettingsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[34]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2036,7 +2147,7 @@ func (x *GetSettingsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetSettingsResponse.ProtoReflect.Descriptor instead.
 func (*GetSettingsResponse) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{34}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *GetSettingsResponse) GetSettings() *chatpb.Settings {
@@ -2100,7 +2211,7 @@ type UpdateSettingsRequest struct {
 
 func (x *UpdateSettingsRequest) Reset() {
 	*x = UpdateSettingsRequest{}
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[35]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2112,7 +2223,7 @@ func (x *UpdateSettingsRequest) String() string {
 func (*UpdateSettingsRequest) ProtoMessage() {}
 
 func (x *UpdateSettingsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[35]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2125,7 +2236,7 @@ func (x *UpdateSettingsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateSettingsRequest.ProtoReflect.Descriptor instead.
 func (*UpdateSettingsRequest) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{35}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *UpdateSettingsRequest) GetOperationId() string {
@@ -2231,7 +2342,7 @@ type UpdateSettingsResponse struct {
 
 func (x *UpdateSettingsResponse) Reset() {
 	*x = UpdateSettingsResponse{}
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[36]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2243,7 +2354,7 @@ func (x *UpdateSettingsResponse) String() string {
 func (*UpdateSettingsResponse) ProtoMessage() {}
 
 func (x *UpdateSettingsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[36]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2256,7 +2367,7 @@ func (x *UpdateSettingsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateSettingsResponse.ProtoReflect.Descriptor instead.
 func (*UpdateSettingsResponse) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{36}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *UpdateSettingsResponse) GetSettings() *chatpb.Settings {
@@ -2281,7 +2392,7 @@ type ListSinksRequest struct {
 
 func (x *ListSinksRequest) Reset() {
 	*x = ListSinksRequest{}
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[37]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2293,7 +2404,7 @@ func (x *ListSinksRequest) String() string {
 func (*ListSinksRequest) ProtoMessage() {}
 
 func (x *ListSinksRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[37]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2306,7 +2417,7 @@ func (x *ListSinksRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSinksRequest.ProtoReflect.Descriptor instead.
 func (*ListSinksRequest) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{37}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{38}
 }
 
 type ListSinksResponse struct {
@@ -2319,7 +2430,7 @@ type ListSinksResponse struct {
 
 func (x *ListSinksResponse) Reset() {
 	*x = ListSinksResponse{}
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[38]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2331,7 +2442,7 @@ func (x *ListSinksResponse) String() string {
 func (*ListSinksResponse) ProtoMessage() {}
 
 func (x *ListSinksResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[38]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2344,7 +2455,7 @@ func (x *ListSinksResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSinksResponse.ProtoReflect.Descriptor instead.
 func (*ListSinksResponse) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{38}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *ListSinksResponse) GetSinks() []*Sink {
@@ -2384,15 +2495,23 @@ const file_raftchat_admin_v1_admin_proto_rawDesc = "" +
 	"\x04Sink\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12+\n" +
 	"\x03lag\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x03lag\x122\n" +
-	"\amax_lag\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\x06maxLag\"k\n" +
+	"\amax_lag\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\x06maxLag\"\x96\x01\n" +
 	"\x13ListAccountsRequest\x12\x18\n" +
 	"\apattern\x18\x01 \x01(\tR\apattern\x12\x1b\n" +
 	"\tpage_size\x18\x02 \x01(\x05R\bpageSize\x12\x1d\n" +
 	"\n" +
-	"page_token\x18\x03 \x01(\tR\tpageToken\"}\n" +
+	"page_token\x18\x03 \x01(\tR\tpageToken\x12)\n" +
+	"\x10preview_deletion\x18\x04 \x01(\bR\x0fpreviewDeletion\"\xcc\x01\n" +
 	"\x14ListAccountsResponse\x12=\n" +
 	"\baccounts\x18\x01 \x03(\v2!.raftchat.admin.v1.ManagedAccountR\baccounts\x12&\n" +
-	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"9\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x12M\n" +
+	"\x10deletion_preview\x18\x03 \x01(\v2\".raftchat.admin.v1.DeletionPreviewR\x0fdeletionPreview\"\x9a\x01\n" +
+	"\x0fDeletionPreview\x12\x18\n" +
+	"\adeleted\x18\x01 \x01(\bR\adeleted\x12\x1a\n" +
+	"\berasable\x18\x02 \x01(\bR\berasable\x12 \n" +
+	"\fheld_room_id\x18\x03 \x01(\tR\n" +
+	"heldRoomId\x12/\n" +
+	"\x14erasure_held_room_id\x18\x04 \x01(\tR\x11erasureHeldRoomId\"9\n" +
 	"\x1aListLargestAccountsRequest\x12\x1b\n" +
 	"\tpage_size\x18\x01 \x01(\x05R\bpageSize\"\\\n" +
 	"\x1bListLargestAccountsResponse\x12=\n" +
@@ -2419,9 +2538,10 @@ const file_raftchat_admin_v1_admin_proto_rawDesc = "" +
 	"\t_operatorB\v\n" +
 	"\t_disabledB\x0e\n" +
 	"\f_quota_bytesB\x13\n" +
-	"\x11_file_quota_bytes\"T\n" +
+	"\x11_file_quota_bytes\"n\n" +
 	"\x15UpdateAccountResponse\x12;\n" +
-	"\aaccount\x18\x01 \x01(\v2!.raftchat.admin.v1.ManagedAccountR\aaccount\">\n" +
+	"\aaccount\x18\x01 \x01(\v2!.raftchat.admin.v1.ManagedAccountR\aaccount\x12\x18\n" +
+	"\acreated\x18\x02 \x01(\bR\acreated\">\n" +
 	"\x12CreateTokenRequest\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12\x14\n" +
 	"\x05label\x18\x02 \x01(\tR\x05label\"0\n" +
@@ -2435,13 +2555,15 @@ const file_raftchat_admin_v1_admin_proto_rawDesc = "" +
 	"\x12ReleaseNameRequest\x12!\n" +
 	"\foperation_id\x18\x01 \x01(\tR\voperationId\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\"\x15\n" +
-	"\x13ReleaseNameResponse\"|\n" +
+	"\x13ReleaseNameResponse\"\x9b\x01\n" +
 	"\x10ListRoomsRequest\x12\x18\n" +
 	"\apattern\x18\x01 \x01(\tR\apattern\x12\x1b\n" +
 	"\tpage_size\x18\x02 \x01(\x05R\bpageSize\x12\x1d\n" +
 	"\n" +
 	"page_token\x18\x03 \x01(\tR\tpageToken\x12\x12\n" +
-	"\x04user\x18\x04 \x01(\tR\x04user\"d\n" +
+	"\x04user\x18\x04 \x01(\tR\x04user\x12\x1d\n" +
+	"\n" +
+	"legal_hold\x18\x05 \x01(\bR\tlegalHold\"d\n" +
 	"\x11ListRoomsResponse\x12'\n" +
 	"\x05rooms\x18\x01 \x03(\v2\x11.raftchat.v1.RoomR\x05rooms\x12&\n" +
 	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\x96\x01\n" +
@@ -2564,127 +2686,129 @@ func file_raftchat_admin_v1_admin_proto_rawDescGZIP() []byte {
 	return file_raftchat_admin_v1_admin_proto_rawDescData
 }
 
-var file_raftchat_admin_v1_admin_proto_msgTypes = make([]protoimpl.MessageInfo, 39)
+var file_raftchat_admin_v1_admin_proto_msgTypes = make([]protoimpl.MessageInfo, 40)
 var file_raftchat_admin_v1_admin_proto_goTypes = []any{
 	(*ManagedAccount)(nil),              // 0: raftchat.admin.v1.ManagedAccount
 	(*ManagedReport)(nil),               // 1: raftchat.admin.v1.ManagedReport
 	(*Sink)(nil),                        // 2: raftchat.admin.v1.Sink
 	(*ListAccountsRequest)(nil),         // 3: raftchat.admin.v1.ListAccountsRequest
 	(*ListAccountsResponse)(nil),        // 4: raftchat.admin.v1.ListAccountsResponse
-	(*ListLargestAccountsRequest)(nil),  // 5: raftchat.admin.v1.ListLargestAccountsRequest
-	(*ListLargestAccountsResponse)(nil), // 6: raftchat.admin.v1.ListLargestAccountsResponse
-	(*CreateAccountRequest)(nil),        // 7: raftchat.admin.v1.CreateAccountRequest
-	(*CreateAccountResponse)(nil),       // 8: raftchat.admin.v1.CreateAccountResponse
-	(*UpdateAccountRequest)(nil),        // 9: raftchat.admin.v1.UpdateAccountRequest
-	(*UpdateAccountResponse)(nil),       // 10: raftchat.admin.v1.UpdateAccountResponse
-	(*CreateTokenRequest)(nil),          // 11: raftchat.admin.v1.CreateTokenRequest
-	(*CreateTokenResponse)(nil),         // 12: raftchat.admin.v1.CreateTokenResponse
-	(*DeleteAccountRequest)(nil),        // 13: raftchat.admin.v1.DeleteAccountRequest
-	(*DeleteAccountResponse)(nil),       // 14: raftchat.admin.v1.DeleteAccountResponse
-	(*ReleaseNameRequest)(nil),          // 15: raftchat.admin.v1.ReleaseNameRequest
-	(*ReleaseNameResponse)(nil),         // 16: raftchat.admin.v1.ReleaseNameResponse
-	(*ListRoomsRequest)(nil),            // 17: raftchat.admin.v1.ListRoomsRequest
-	(*ListRoomsResponse)(nil),           // 18: raftchat.admin.v1.ListRoomsResponse
-	(*ListMembersRequest)(nil),          // 19: raftchat.admin.v1.ListMembersRequest
-	(*ListMembersResponse)(nil),         // 20: raftchat.admin.v1.ListMembersResponse
-	(*SetRoleRequest)(nil),              // 21: raftchat.admin.v1.SetRoleRequest
-	(*SetRoleResponse)(nil),             // 22: raftchat.admin.v1.SetRoleResponse
-	(*SetRecordKeepingRequest)(nil),     // 23: raftchat.admin.v1.SetRecordKeepingRequest
-	(*SetRecordKeepingResponse)(nil),    // 24: raftchat.admin.v1.SetRecordKeepingResponse
-	(*DeleteRoomRequest)(nil),           // 25: raftchat.admin.v1.DeleteRoomRequest
-	(*DeleteRoomResponse)(nil),          // 26: raftchat.admin.v1.DeleteRoomResponse
-	(*DeleteMessagesRequest)(nil),       // 27: raftchat.admin.v1.DeleteMessagesRequest
-	(*DeleteMessagesResponse)(nil),      // 28: raftchat.admin.v1.DeleteMessagesResponse
-	(*ListReportsRequest)(nil),          // 29: raftchat.admin.v1.ListReportsRequest
-	(*ListReportsResponse)(nil),         // 30: raftchat.admin.v1.ListReportsResponse
-	(*ResolveReportRequest)(nil),        // 31: raftchat.admin.v1.ResolveReportRequest
-	(*ResolveReportResponse)(nil),       // 32: raftchat.admin.v1.ResolveReportResponse
-	(*GetSettingsRequest)(nil),          // 33: raftchat.admin.v1.GetSettingsRequest
-	(*GetSettingsResponse)(nil),         // 34: raftchat.admin.v1.GetSettingsResponse
-	(*UpdateSettingsRequest)(nil),       // 35: raftchat.admin.v1.UpdateSettingsRequest
-	(*UpdateSettingsResponse)(nil),      // 36: raftchat.admin.v1.UpdateSettingsResponse
-	(*ListSinksRequest)(nil),            // 37: raftchat.admin.v1.ListSinksRequest
-	(*ListSinksResponse)(nil),           // 38: raftchat.admin.v1.ListSinksResponse
-	(*chatpb.Account)(nil),              // 39: raftchat.v1.Account
-	(*chatpb.Report)(nil),               // 40: raftchat.v1.Report
-	(*timestamppb.Timestamp)(nil),       // 41: google.protobuf.Timestamp
-	(*chatpb.Room)(nil),                 // 42: raftchat.v1.Room
-	(*durationpb.Duration)(nil),         // 43: google.protobuf.Duration
-	(chatpb.AccountKind)(0),             // 44: raftchat.v1.AccountKind
-	(chatpb.MemberRole)(0),              // 45: raftchat.v1.MemberRole
-	(*chatpb.Member)(nil),               // 46: raftchat.v1.Member
-	(*chatpb.Settings)(nil),             // 47: raftchat.v1.Settings
+	(*DeletionPreview)(nil),             // 5: raftchat.admin.v1.DeletionPreview
+	(*ListLargestAccountsRequest)(nil),  // 6: raftchat.admin.v1.ListLargestAccountsRequest
+	(*ListLargestAccountsResponse)(nil), // 7: raftchat.admin.v1.ListLargestAccountsResponse
+	(*CreateAccountRequest)(nil),        // 8: raftchat.admin.v1.CreateAccountRequest
+	(*CreateAccountResponse)(nil),       // 9: raftchat.admin.v1.CreateAccountResponse
+	(*UpdateAccountRequest)(nil),        // 10: raftchat.admin.v1.UpdateAccountRequest
+	(*UpdateAccountResponse)(nil),       // 11: raftchat.admin.v1.UpdateAccountResponse
+	(*CreateTokenRequest)(nil),          // 12: raftchat.admin.v1.CreateTokenRequest
+	(*CreateTokenResponse)(nil),         // 13: raftchat.admin.v1.CreateTokenResponse
+	(*DeleteAccountRequest)(nil),        // 14: raftchat.admin.v1.DeleteAccountRequest
+	(*DeleteAccountResponse)(nil),       // 15: raftchat.admin.v1.DeleteAccountResponse
+	(*ReleaseNameRequest)(nil),          // 16: raftchat.admin.v1.ReleaseNameRequest
+	(*ReleaseNameResponse)(nil),         // 17: raftchat.admin.v1.ReleaseNameResponse
+	(*ListRoomsRequest)(nil),            // 18: raftchat.admin.v1.ListRoomsRequest
+	(*ListRoomsResponse)(nil),           // 19: raftchat.admin.v1.ListRoomsResponse
+	(*ListMembersRequest)(nil),          // 20: raftchat.admin.v1.ListMembersRequest
+	(*ListMembersResponse)(nil),         // 21: raftchat.admin.v1.ListMembersResponse
+	(*SetRoleRequest)(nil),              // 22: raftchat.admin.v1.SetRoleRequest
+	(*SetRoleResponse)(nil),             // 23: raftchat.admin.v1.SetRoleResponse
+	(*SetRecordKeepingRequest)(nil),     // 24: raftchat.admin.v1.SetRecordKeepingRequest
+	(*SetRecordKeepingResponse)(nil),    // 25: raftchat.admin.v1.SetRecordKeepingResponse
+	(*DeleteRoomRequest)(nil),           // 26: raftchat.admin.v1.DeleteRoomRequest
+	(*DeleteRoomResponse)(nil),          // 27: raftchat.admin.v1.DeleteRoomResponse
+	(*DeleteMessagesRequest)(nil),       // 28: raftchat.admin.v1.DeleteMessagesRequest
+	(*DeleteMessagesResponse)(nil),      // 29: raftchat.admin.v1.DeleteMessagesResponse
+	(*ListReportsRequest)(nil),          // 30: raftchat.admin.v1.ListReportsRequest
+	(*ListReportsResponse)(nil),         // 31: raftchat.admin.v1.ListReportsResponse
+	(*ResolveReportRequest)(nil),        // 32: raftchat.admin.v1.ResolveReportRequest
+	(*ResolveReportResponse)(nil),       // 33: raftchat.admin.v1.ResolveReportResponse
+	(*GetSettingsRequest)(nil),          // 34: raftchat.admin.v1.GetSettingsRequest
+	(*GetSettingsResponse)(nil),         // 35: raftchat.admin.v1.GetSettingsResponse
+	(*UpdateSettingsRequest)(nil),       // 36: raftchat.admin.v1.UpdateSettingsRequest
+	(*UpdateSettingsResponse)(nil),      // 37: raftchat.admin.v1.UpdateSettingsResponse
+	(*ListSinksRequest)(nil),            // 38: raftchat.admin.v1.ListSinksRequest
+	(*ListSinksResponse)(nil),           // 39: raftchat.admin.v1.ListSinksResponse
+	(*chatpb.Account)(nil),              // 40: raftchat.v1.Account
+	(*chatpb.Report)(nil),               // 41: raftchat.v1.Report
+	(*timestamppb.Timestamp)(nil),       // 42: google.protobuf.Timestamp
+	(*chatpb.Room)(nil),                 // 43: raftchat.v1.Room
+	(*durationpb.Duration)(nil),         // 44: google.protobuf.Duration
+	(chatpb.AccountKind)(0),             // 45: raftchat.v1.AccountKind
+	(chatpb.MemberRole)(0),              // 46: raftchat.v1.MemberRole
+	(*chatpb.Member)(nil),               // 47: raftchat.v1.Member
+	(*chatpb.Settings)(nil),             // 48: raftchat.v1.Settings
 }
 var file_raftchat_admin_v1_admin_proto_depIdxs = []int32{
-	39, // 0: raftchat.admin.v1.ManagedAccount.account:type_name -> raftchat.v1.Account
-	40, // 1: raftchat.admin.v1.ManagedReport.report:type_name -> raftchat.v1.Report
-	41, // 2: raftchat.admin.v1.ManagedReport.create_time:type_name -> google.protobuf.Timestamp
-	42, // 3: raftchat.admin.v1.ManagedReport.room:type_name -> raftchat.v1.Room
-	41, // 4: raftchat.admin.v1.ManagedReport.resolve_time:type_name -> google.protobuf.Timestamp
-	43, // 5: raftchat.admin.v1.Sink.lag:type_name -> google.protobuf.Duration
-	43, // 6: raftchat.admin.v1.Sink.max_lag:type_name -> google.protobuf.Duration
+	40, // 0: raftchat.admin.v1.ManagedAccount.account:type_name -> raftchat.v1.Account
+	41, // 1: raftchat.admin.v1.ManagedReport.report:type_name -> raftchat.v1.Report
+	42, // 2: raftchat.admin.v1.ManagedReport.create_time:type_name -> google.protobuf.Timestamp
+	43, // 3: raftchat.admin.v1.ManagedReport.room:type_name -> raftchat.v1.Room
+	42, // 4: raftchat.admin.v1.ManagedReport.resolve_time:type_name -> google.protobuf.Timestamp
+	44, // 5: raftchat.admin.v1.Sink.lag:type_name -> google.protobuf.Duration
+	44, // 6: raftchat.admin.v1.Sink.max_lag:type_name -> google.protobuf.Duration
 	0,  // 7: raftchat.admin.v1.ListAccountsResponse.accounts:type_name -> raftchat.admin.v1.ManagedAccount
-	0,  // 8: raftchat.admin.v1.ListLargestAccountsResponse.accounts:type_name -> raftchat.admin.v1.ManagedAccount
-	44, // 9: raftchat.admin.v1.CreateAccountRequest.kind:type_name -> raftchat.v1.AccountKind
-	0,  // 10: raftchat.admin.v1.CreateAccountResponse.account:type_name -> raftchat.admin.v1.ManagedAccount
-	44, // 11: raftchat.admin.v1.UpdateAccountRequest.kind:type_name -> raftchat.v1.AccountKind
-	0,  // 12: raftchat.admin.v1.UpdateAccountResponse.account:type_name -> raftchat.admin.v1.ManagedAccount
-	42, // 13: raftchat.admin.v1.ListRoomsResponse.rooms:type_name -> raftchat.v1.Room
-	45, // 14: raftchat.admin.v1.ListMembersRequest.role:type_name -> raftchat.v1.MemberRole
-	46, // 15: raftchat.admin.v1.ListMembersResponse.members:type_name -> raftchat.v1.Member
-	45, // 16: raftchat.admin.v1.SetRoleRequest.role:type_name -> raftchat.v1.MemberRole
-	42, // 17: raftchat.admin.v1.SetRecordKeepingResponse.room:type_name -> raftchat.v1.Room
-	1,  // 18: raftchat.admin.v1.ListReportsResponse.reports:type_name -> raftchat.admin.v1.ManagedReport
-	47, // 19: raftchat.admin.v1.GetSettingsResponse.settings:type_name -> raftchat.v1.Settings
-	43, // 20: raftchat.admin.v1.GetSettingsResponse.backup_window:type_name -> google.protobuf.Duration
-	43, // 21: raftchat.admin.v1.UpdateSettingsRequest.edit_window:type_name -> google.protobuf.Duration
-	43, // 22: raftchat.admin.v1.UpdateSettingsRequest.delete_window:type_name -> google.protobuf.Duration
-	43, // 23: raftchat.admin.v1.UpdateSettingsRequest.retention:type_name -> google.protobuf.Duration
-	43, // 24: raftchat.admin.v1.UpdateSettingsRequest.backup_window:type_name -> google.protobuf.Duration
-	47, // 25: raftchat.admin.v1.UpdateSettingsResponse.settings:type_name -> raftchat.v1.Settings
-	43, // 26: raftchat.admin.v1.UpdateSettingsResponse.backup_window:type_name -> google.protobuf.Duration
-	2,  // 27: raftchat.admin.v1.ListSinksResponse.sinks:type_name -> raftchat.admin.v1.Sink
-	3,  // 28: raftchat.admin.v1.AdminService.ListAccounts:input_type -> raftchat.admin.v1.ListAccountsRequest
-	5,  // 29: raftchat.admin.v1.AdminService.ListLargestAccounts:input_type -> raftchat.admin.v1.ListLargestAccountsRequest
-	7,  // 30: raftchat.admin.v1.AdminService.CreateAccount:input_type -> raftchat.admin.v1.CreateAccountRequest
-	9,  // 31: raftchat.admin.v1.AdminService.UpdateAccount:input_type -> raftchat.admin.v1.UpdateAccountRequest
-	11, // 32: raftchat.admin.v1.AdminService.CreateToken:input_type -> raftchat.admin.v1.CreateTokenRequest
-	13, // 33: raftchat.admin.v1.AdminService.DeleteAccount:input_type -> raftchat.admin.v1.DeleteAccountRequest
-	15, // 34: raftchat.admin.v1.AdminService.ReleaseName:input_type -> raftchat.admin.v1.ReleaseNameRequest
-	17, // 35: raftchat.admin.v1.AdminService.ListRooms:input_type -> raftchat.admin.v1.ListRoomsRequest
-	19, // 36: raftchat.admin.v1.AdminService.ListMembers:input_type -> raftchat.admin.v1.ListMembersRequest
-	21, // 37: raftchat.admin.v1.AdminService.SetRole:input_type -> raftchat.admin.v1.SetRoleRequest
-	23, // 38: raftchat.admin.v1.AdminService.SetRecordKeeping:input_type -> raftchat.admin.v1.SetRecordKeepingRequest
-	25, // 39: raftchat.admin.v1.AdminService.DeleteRoom:input_type -> raftchat.admin.v1.DeleteRoomRequest
-	27, // 40: raftchat.admin.v1.AdminService.DeleteMessages:input_type -> raftchat.admin.v1.DeleteMessagesRequest
-	29, // 41: raftchat.admin.v1.AdminService.ListReports:input_type -> raftchat.admin.v1.ListReportsRequest
-	31, // 42: raftchat.admin.v1.AdminService.ResolveReport:input_type -> raftchat.admin.v1.ResolveReportRequest
-	33, // 43: raftchat.admin.v1.AdminService.GetSettings:input_type -> raftchat.admin.v1.GetSettingsRequest
-	35, // 44: raftchat.admin.v1.AdminService.UpdateSettings:input_type -> raftchat.admin.v1.UpdateSettingsRequest
-	37, // 45: raftchat.admin.v1.AdminService.ListSinks:input_type -> raftchat.admin.v1.ListSinksRequest
-	4,  // 46: raftchat.admin.v1.AdminService.ListAccounts:output_type -> raftchat.admin.v1.ListAccountsResponse
-	6,  // 47: raftchat.admin.v1.AdminService.ListLargestAccounts:output_type -> raftchat.admin.v1.ListLargestAccountsResponse
-	8,  // 48: raftchat.admin.v1.AdminService.CreateAccount:output_type -> raftchat.admin.v1.CreateAccountResponse
-	10, // 49: raftchat.admin.v1.AdminService.UpdateAccount:output_type -> raftchat.admin.v1.UpdateAccountResponse
-	12, // 50: raftchat.admin.v1.AdminService.CreateToken:output_type -> raftchat.admin.v1.CreateTokenResponse
-	14, // 51: raftchat.admin.v1.AdminService.DeleteAccount:output_type -> raftchat.admin.v1.DeleteAccountResponse
-	16, // 52: raftchat.admin.v1.AdminService.ReleaseName:output_type -> raftchat.admin.v1.ReleaseNameResponse
-	18, // 53: raftchat.admin.v1.AdminService.ListRooms:output_type -> raftchat.admin.v1.ListRoomsResponse
-	20, // 54: raftchat.admin.v1.AdminService.ListMembers:output_type -> raftchat.admin.v1.ListMembersResponse
-	22, // 55: raftchat.admin.v1.AdminService.SetRole:output_type -> raftchat.admin.v1.SetRoleResponse
-	24, // 56: raftchat.admin.v1.AdminService.SetRecordKeeping:output_type -> raftchat.admin.v1.SetRecordKeepingResponse
-	26, // 57: raftchat.admin.v1.AdminService.DeleteRoom:output_type -> raftchat.admin.v1.DeleteRoomResponse
-	28, // 58: raftchat.admin.v1.AdminService.DeleteMessages:output_type -> raftchat.admin.v1.DeleteMessagesResponse
-	30, // 59: raftchat.admin.v1.AdminService.ListReports:output_type -> raftchat.admin.v1.ListReportsResponse
-	32, // 60: raftchat.admin.v1.AdminService.ResolveReport:output_type -> raftchat.admin.v1.ResolveReportResponse
-	34, // 61: raftchat.admin.v1.AdminService.GetSettings:output_type -> raftchat.admin.v1.GetSettingsResponse
-	36, // 62: raftchat.admin.v1.AdminService.UpdateSettings:output_type -> raftchat.admin.v1.UpdateSettingsResponse
-	38, // 63: raftchat.admin.v1.AdminService.ListSinks:output_type -> raftchat.admin.v1.ListSinksResponse
-	46, // [46:64] is the sub-list for method output_type
-	28, // [28:46] is the sub-list for method input_type
-	28, // [28:28] is the sub-list for extension type_name
-	28, // [28:28] is the sub-list for extension extendee
-	0,  // [0:28] is the sub-list for field type_name
+	5,  // 8: raftchat.admin.v1.ListAccountsResponse.deletion_preview:type_name -> raftchat.admin.v1.DeletionPreview
+	0,  // 9: raftchat.admin.v1.ListLargestAccountsResponse.accounts:type_name -> raftchat.admin.v1.ManagedAccount
+	45, // 10: raftchat.admin.v1.CreateAccountRequest.kind:type_name -> raftchat.v1.AccountKind
+	0,  // 11: raftchat.admin.v1.CreateAccountResponse.account:type_name -> raftchat.admin.v1.ManagedAccount
+	45, // 12: raftchat.admin.v1.UpdateAccountRequest.kind:type_name -> raftchat.v1.AccountKind
+	0,  // 13: raftchat.admin.v1.UpdateAccountResponse.account:type_name -> raftchat.admin.v1.ManagedAccount
+	43, // 14: raftchat.admin.v1.ListRoomsResponse.rooms:type_name -> raftchat.v1.Room
+	46, // 15: raftchat.admin.v1.ListMembersRequest.role:type_name -> raftchat.v1.MemberRole
+	47, // 16: raftchat.admin.v1.ListMembersResponse.members:type_name -> raftchat.v1.Member
+	46, // 17: raftchat.admin.v1.SetRoleRequest.role:type_name -> raftchat.v1.MemberRole
+	43, // 18: raftchat.admin.v1.SetRecordKeepingResponse.room:type_name -> raftchat.v1.Room
+	1,  // 19: raftchat.admin.v1.ListReportsResponse.reports:type_name -> raftchat.admin.v1.ManagedReport
+	48, // 20: raftchat.admin.v1.GetSettingsResponse.settings:type_name -> raftchat.v1.Settings
+	44, // 21: raftchat.admin.v1.GetSettingsResponse.backup_window:type_name -> google.protobuf.Duration
+	44, // 22: raftchat.admin.v1.UpdateSettingsRequest.edit_window:type_name -> google.protobuf.Duration
+	44, // 23: raftchat.admin.v1.UpdateSettingsRequest.delete_window:type_name -> google.protobuf.Duration
+	44, // 24: raftchat.admin.v1.UpdateSettingsRequest.retention:type_name -> google.protobuf.Duration
+	44, // 25: raftchat.admin.v1.UpdateSettingsRequest.backup_window:type_name -> google.protobuf.Duration
+	48, // 26: raftchat.admin.v1.UpdateSettingsResponse.settings:type_name -> raftchat.v1.Settings
+	44, // 27: raftchat.admin.v1.UpdateSettingsResponse.backup_window:type_name -> google.protobuf.Duration
+	2,  // 28: raftchat.admin.v1.ListSinksResponse.sinks:type_name -> raftchat.admin.v1.Sink
+	3,  // 29: raftchat.admin.v1.AdminService.ListAccounts:input_type -> raftchat.admin.v1.ListAccountsRequest
+	6,  // 30: raftchat.admin.v1.AdminService.ListLargestAccounts:input_type -> raftchat.admin.v1.ListLargestAccountsRequest
+	8,  // 31: raftchat.admin.v1.AdminService.CreateAccount:input_type -> raftchat.admin.v1.CreateAccountRequest
+	10, // 32: raftchat.admin.v1.AdminService.UpdateAccount:input_type -> raftchat.admin.v1.UpdateAccountRequest
+	12, // 33: raftchat.admin.v1.AdminService.CreateToken:input_type -> raftchat.admin.v1.CreateTokenRequest
+	14, // 34: raftchat.admin.v1.AdminService.DeleteAccount:input_type -> raftchat.admin.v1.DeleteAccountRequest
+	16, // 35: raftchat.admin.v1.AdminService.ReleaseName:input_type -> raftchat.admin.v1.ReleaseNameRequest
+	18, // 36: raftchat.admin.v1.AdminService.ListRooms:input_type -> raftchat.admin.v1.ListRoomsRequest
+	20, // 37: raftchat.admin.v1.AdminService.ListMembers:input_type -> raftchat.admin.v1.ListMembersRequest
+	22, // 38: raftchat.admin.v1.AdminService.SetRole:input_type -> raftchat.admin.v1.SetRoleRequest
+	24, // 39: raftchat.admin.v1.AdminService.SetRecordKeeping:input_type -> raftchat.admin.v1.SetRecordKeepingRequest
+	26, // 40: raftchat.admin.v1.AdminService.DeleteRoom:input_type -> raftchat.admin.v1.DeleteRoomRequest
+	28, // 41: raftchat.admin.v1.AdminService.DeleteMessages:input_type -> raftchat.admin.v1.DeleteMessagesRequest
+	30, // 42: raftchat.admin.v1.AdminService.ListReports:input_type -> raftchat.admin.v1.ListReportsRequest
+	32, // 43: raftchat.admin.v1.AdminService.ResolveReport:input_type -> raftchat.admin.v1.ResolveReportRequest
+	34, // 44: raftchat.admin.v1.AdminService.GetSettings:input_type -> raftchat.admin.v1.GetSettingsRequest
+	36, // 45: raftchat.admin.v1.AdminService.UpdateSettings:input_type -> raftchat.admin.v1.UpdateSettingsRequest
+	38, // 46: raftchat.admin.v1.AdminService.ListSinks:input_type -> raftchat.admin.v1.ListSinksRequest
+	4,  // 47: raftchat.admin.v1.AdminService.ListAccounts:output_type -> raftchat.admin.v1.ListAccountsResponse
+	7,  // 48: raftchat.admin.v1.AdminService.ListLargestAccounts:output_type -> raftchat.admin.v1.ListLargestAccountsResponse
+	9,  // 49: raftchat.admin.v1.AdminService.CreateAccount:output_type -> raftchat.admin.v1.CreateAccountResponse
+	11, // 50: raftchat.admin.v1.AdminService.UpdateAccount:output_type -> raftchat.admin.v1.UpdateAccountResponse
+	13, // 51: raftchat.admin.v1.AdminService.CreateToken:output_type -> raftchat.admin.v1.CreateTokenResponse
+	15, // 52: raftchat.admin.v1.AdminService.DeleteAccount:output_type -> raftchat.admin.v1.DeleteAccountResponse
+	17, // 53: raftchat.admin.v1.AdminService.ReleaseName:output_type -> raftchat.admin.v1.ReleaseNameResponse
+	19, // 54: raftchat.admin.v1.AdminService.ListRooms:output_type -> raftchat.admin.v1.ListRoomsResponse
+	21, // 55: raftchat.admin.v1.AdminService.ListMembers:output_type -> raftchat.admin.v1.ListMembersResponse
+	23, // 56: raftchat.admin.v1.AdminService.SetRole:output_type -> raftchat.admin.v1.SetRoleResponse
+	25, // 57: raftchat.admin.v1.AdminService.SetRecordKeeping:output_type -> raftchat.admin.v1.SetRecordKeepingResponse
+	27, // 58: raftchat.admin.v1.AdminService.DeleteRoom:output_type -> raftchat.admin.v1.DeleteRoomResponse
+	29, // 59: raftchat.admin.v1.AdminService.DeleteMessages:output_type -> raftchat.admin.v1.DeleteMessagesResponse
+	31, // 60: raftchat.admin.v1.AdminService.ListReports:output_type -> raftchat.admin.v1.ListReportsResponse
+	33, // 61: raftchat.admin.v1.AdminService.ResolveReport:output_type -> raftchat.admin.v1.ResolveReportResponse
+	35, // 62: raftchat.admin.v1.AdminService.GetSettings:output_type -> raftchat.admin.v1.GetSettingsResponse
+	37, // 63: raftchat.admin.v1.AdminService.UpdateSettings:output_type -> raftchat.admin.v1.UpdateSettingsResponse
+	39, // 64: raftchat.admin.v1.AdminService.ListSinks:output_type -> raftchat.admin.v1.ListSinksResponse
+	47, // [47:65] is the sub-list for method output_type
+	29, // [29:47] is the sub-list for method input_type
+	29, // [29:29] is the sub-list for extension type_name
+	29, // [29:29] is the sub-list for extension extendee
+	0,  // [0:29] is the sub-list for field type_name
 }
 
 func init() { file_raftchat_admin_v1_admin_proto_init() }
@@ -2693,16 +2817,16 @@ func file_raftchat_admin_v1_admin_proto_init() {
 		return
 	}
 	file_raftchat_admin_v1_admin_proto_msgTypes[0].OneofWrappers = []any{}
-	file_raftchat_admin_v1_admin_proto_msgTypes[9].OneofWrappers = []any{}
-	file_raftchat_admin_v1_admin_proto_msgTypes[23].OneofWrappers = []any{}
-	file_raftchat_admin_v1_admin_proto_msgTypes[35].OneofWrappers = []any{}
+	file_raftchat_admin_v1_admin_proto_msgTypes[10].OneofWrappers = []any{}
+	file_raftchat_admin_v1_admin_proto_msgTypes[24].OneofWrappers = []any{}
+	file_raftchat_admin_v1_admin_proto_msgTypes[36].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_raftchat_admin_v1_admin_proto_rawDesc), len(file_raftchat_admin_v1_admin_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   39,
+			NumMessages:   40,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

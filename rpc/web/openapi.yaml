@@ -3521,6 +3521,25 @@ definitions:
         description: |-
           As in raftchat.v1.LoginResponse. The cluster stores only a hash, and cannot
           return the token again.
+  DeletionPreview:
+    type: object
+    properties:
+      deleted:
+        type: boolean
+        description: Whether an account with this name was deleted in the last 30
+          days.
+      erasable:
+        type: boolean
+        description: Whether DeleteAccountRequest.erase can still erase a deleted
+          account.
+      heldRoomId:
+        type: string
+        description: A room whose legal hold forbids the deletion, or empty.
+      erasureHeldRoomId:
+        type: string
+        description: The same with erase, which also concerns deleted accounts with
+          this name.
+    description: DeletionPreview is what DeleteAccount would find for a name.
   EnsureRoomRequest:
     type: object
     properties:
@@ -6475,6 +6494,10 @@ definitions:
         format: int32
       pageToken:
         type: string
+      previewDeletion:
+        type: boolean
+        description: Also say what DeleteAccount would find, if the pattern were its
+          user.
   admin.v1.ListAccountsResponse:
     type: object
     properties:
@@ -6485,6 +6508,9 @@ definitions:
         description: In the order that the method describes.
       nextPageToken:
         type: string
+      deletionPreview:
+        $ref: '#/definitions/DeletionPreview'
+        description: Only set with preview_deletion.
   admin.v1.ListMembersRequest:
     type: object
     properties:
@@ -6528,6 +6554,11 @@ definitions:
           List only the rooms in which this user has a role, and those in which an
           erasure of the user may remove something, such as a room that the user has
           left. Room.role tells them apart.
+      legalHold:
+        type: boolean
+        description: |-
+          List only the rooms on a legal hold. A node of an earlier version ignores
+          this field, so check Room.legal_hold during an upgrade.
   admin.v1.ListRoomsResponse:
     type: object
     properties:
@@ -6603,6 +6634,11 @@ definitions:
       account:
         $ref: '#/definitions/ManagedAccount'
         description: The account after the call.
+      created:
+        type: boolean
+        description: |-
+          Whether the call has created the account in order to disable it. Either the
+          user has never made a call, or the ID is misspelled.
   raftchat.v1.DeleteAccountRequest:
     type: object
     properties:

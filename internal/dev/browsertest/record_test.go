@@ -102,4 +102,9 @@ func (a adminTest) testLegalHold() {
 
 	toggleHold()
 	a.page.sees(".list .tag", "keeps a record")
+
+	a.page.setValue("select.filter", "held")
+	a.page.sees(".notice", "No rooms")
+	a.page.setValue("select.filter", "")
+	a.page.sees(".list .tag", "keeps a record")
 }

@@ -47,8 +47,8 @@ type Options struct {
 	// Users selects these users, their direct rooms, and the private rooms
 	// without a key in which they are members. It also selects each other room
 	// in which they are members or have written, unless they share that room;
-	// see [Summary.SharedRooms]. Users without an account are skipped. An empty
-	// list that is not nil selects no user.
+	// see [Summary.SharedRooms]. Users without an account are skipped; see
+	// [Summary.UnknownUsers]. An empty list that is not nil selects no user.
 	Users []string
 
 	// Progress is called after each page and each file with the work so far. It
@@ -84,6 +84,10 @@ type Summary struct {
 	// because no outsider occurs in them, such as public and archived rooms.
 	// Delete them at the end of a move. Without an export, use [FindExtraRooms].
 	ExtraRooms []string `json:"extra_rooms"`
+
+	// UnknownUsers has those of [Options.Users] who have no account. They have
+	// never used the chat, or are deleted, or their names are misspelled.
+	UnknownUsers []string `json:"unknown_users"`
 }
 
 // exporter is the state of one call of Export. Its memory grows with the users,

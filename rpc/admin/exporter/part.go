@@ -56,7 +56,10 @@ func (e *exporter) exportListedUsers(ctx context.Context) error {
 		if user == "" { // it would list the rooms of everybody
 			continue
 		}
-		if err := e.exportRoomsOf(ctx, user, p.selectPersonal); err != nil && !errors.Is(err, client.ErrNoSuchUser) {
+		switch err := e.exportRoomsOf(ctx, user, p.selectPersonal); {
+		case errors.Is(err, client.ErrNoSuchUser):
+			e.summary.UnknownUsers = append(e.summary.UnknownUsers, user)
+		case err != nil:
 			return err
 		}
 	}

@@ -6,18 +6,23 @@ import { isDirect } from "../core/room.ts";
 import { ask } from "../widgets/dialog.ts";
 import { PagedList } from "./loader.ts";
 import { roleTag } from "./members.ts";
-import { button, heading, menuButton, row, searchField, tag, when } from "./parts.ts";
+import { button, heading, menuButton, row, searchField, selectField, tag, when } from "./parts.ts";
 import { recordItem, recordTag } from "./record.ts";
 import { afterDialog, askToChange, changeItem, type Section, type View } from "./section.ts";
 
 /** roomsSection lists all rooms, or the rooms of a user. */
 export const roomsSection: Section = (view, { user, pattern: initial = "" }) => {
   let pattern = initial;
+  let legalHold = false;
   const rooms = new PagedList(view, (page, o) =>
-    view.admin.listRooms({ ...page, user, pattern }, o).then((r) => [r.rooms, r.nextPageToken]),
+    view.admin.listRooms({ ...page, user, pattern, legalHold }, o).then((r) => [r.rooms, r.nextPageToken]),
   );
   const find = (text: string) => {
     pattern = text;
+    rooms.restart();
+  };
+  const filter = (value: string) => {
+    legalHold = !!value;
     rooms.restart();
   };
 
@@ -27,6 +32,14 @@ export const roomsSection: Section = (view, { user, pattern: initial = "" }) => 
       button(`${t("adminDeleteByID")}…`, () => deleteMessageByID(view)),
     ),
     searchField(t("adminFindRoom"), initial, find),
+    selectField(
+      t("adminRoomFilter"),
+      [
+        ["", t("adminAllRooms")],
+        ["held", t("adminRoomsOnHold")],
+      ],
+      filter,
+    ),
     rooms.render((room) => renderRoom(view, room, rooms.reload), t("adminNoRooms")),
   ];
 };

@@ -126,9 +126,14 @@ export const admin = {
   adminPrivate: "private",
   adminKeepsRecord: "keeps a record",
   adminOnHold: "legal hold",
+  adminRoomFilter: "Rooms to show",
+  adminAllRooms: "All rooms",
+  adminRoomsOnHold: "On legal hold",
   adminRecord: "Keep a record",
   adminKeepVersions: "Keep edited and deleted messages",
-  adminKeepVersionsHint: "Members see a notice. Turning this off keeps the record so far.",
+  adminKeepVersionsHint:
+    "Members see a notice. Neither they nor admins can read the record here: that takes the application, an export, " +
+    "or the command “admin read-versions” with the cluster secret. Turning this off keeps the record so far.",
   adminLegalHold: "Legal hold",
   adminLegalHoldHint:
     "Also keeps edited and deleted messages. No message expires, and neither the room nor its authors can be deleted. " +

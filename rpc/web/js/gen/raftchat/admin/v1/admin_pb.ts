@@ -23,7 +23,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file raftchat/admin/v1/admin.proto.
  */
 export const file_raftchat_admin_v1_admin: GenFile = /*@__PURE__*/
-  fileDesc("Ch1yYWZ0Y2hhdC9hZG1pbi92MS9hZG1pbi5wcm90bxIRcmFmdGNoYXQuYWRtaW4udjEi0QEKDk1hbmFnZWRBY2NvdW50EiUKB2FjY291bnQYASABKAsyFC5yYWZ0Y2hhdC52MS5BY2NvdW50EhAKCGRpc2FibGVkGAIgASgIEhQKDHN0b3JlZF9ieXRlcxgDIAEoAxIYCgtxdW90YV9ieXRlcxgEIAEoA0gAiAEBEhIKCmZpbGVfYnl0ZXMYBSABKAMSHQoQZmlsZV9xdW90YV9ieXRlcxgGIAEoA0gBiAEBQg4KDF9xdW90YV9ieXRlc0ITChFfZmlsZV9xdW90YV9ieXRlcyL3AQoNTWFuYWdlZFJlcG9ydBIjCgZyZXBvcnQYASABKAsyEy5yYWZ0Y2hhdC52MS5SZXBvcnQSLwoLY3JlYXRlX3RpbWUYAiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEh8KBHJvb20YAyABKAsyES5yYWZ0Y2hhdC52MS5Sb29tEhcKD21lc3NhZ2VfZGVsZXRlZBgEIAEoCBIwCgxyZXNvbHZlX3RpbWUYBSABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEhAKCHJlc29sdmVyGAYgASgJEhIKCnJlc29sdXRpb24YByABKAkiaAoEU2luaxIMCgRuYW1lGAEgASgJEiYKA2xhZxgCIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIqCgdtYXhfbGFnGAMgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uIk0KE0xpc3RBY2NvdW50c1JlcXVlc3QSDwoHcGF0dGVybhgBIAEoCRIRCglwYWdlX3NpemUYAiABKAUSEgoKcGFnZV90b2tlbhgDIAEoCSJkChRMaXN0QWNjb3VudHNSZXNwb25zZRIzCghhY2NvdW50cxgBIAMoCzIhLnJhZnRjaGF0LmFkbWluLnYxLk1hbmFnZWRBY2NvdW50EhcKD25leHRfcGFnZV90b2tlbhgCIAEoCSIvChpMaXN0TGFyZ2VzdEFjY291bnRzUmVxdWVzdBIRCglwYWdlX3NpemUYASABKAUiUgobTGlzdExhcmdlc3RBY2NvdW50c1Jlc3BvbnNlEjMKCGFjY291bnRzGAEgAygLMiEucmFmdGNoYXQuYWRtaW4udjEuTWFuYWdlZEFjY291bnQiiwEKFENyZWF0ZUFjY291bnRSZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIMCgRuYW1lGAIgASgJEiYKBGtpbmQYAyABKA4yGC5yYWZ0Y2hhdC52MS5BY2NvdW50S2luZBIVCghwYXNzd29yZBgEIAEoCUIDgAEBEhAKCG9wZXJhdG9yGAUgASgIIksKFUNyZWF0ZUFjY291bnRSZXNwb25zZRIyCgdhY2NvdW50GAEgASgLMiEucmFmdGNoYXQuYWRtaW4udjEuTWFuYWdlZEFjY291bnQitQIKFFVwZGF0ZUFjY291bnRSZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIMCgR1c2VyGAIgASgJEiYKBGtpbmQYAyABKA4yGC5yYWZ0Y2hhdC52MS5BY2NvdW50S2luZBIVCghwYXNzd29yZBgEIAEoCUIDgAEBEhUKCG9wZXJhdG9yGAUgASgISACIAQESFQoIZGlzYWJsZWQYBiABKAhIAYgBARIUCgxlbmRfc2Vzc2lvbnMYByABKAgSGAoLcXVvdGFfYnl0ZXMYCCABKANIAogBARIdChBmaWxlX3F1b3RhX2J5dGVzGAkgASgDSAOIAQFCCwoJX29wZXJhdG9yQgsKCV9kaXNhYmxlZEIOCgxfcXVvdGFfYnl0ZXNCEwoRX2ZpbGVfcXVvdGFfYnl0ZXMiSwoVVXBkYXRlQWNjb3VudFJlc3BvbnNlEjIKB2FjY291bnQYASABKAsyIS5yYWZ0Y2hhdC5hZG1pbi52MS5NYW5hZ2VkQWNjb3VudCIxChJDcmVhdGVUb2tlblJlcXVlc3QSDAoEdXNlchgBIAEoCRINCgVsYWJlbBgCIAEoCSIpChNDcmVhdGVUb2tlblJlc3BvbnNlEhIKBXRva2VuGAEgASgJQgOAAQEiSQoURGVsZXRlQWNjb3VudFJlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEgwKBHVzZXIYAiABKAkSDQoFZXJhc2UYAyABKAgiFwoVRGVsZXRlQWNjb3VudFJlc3BvbnNlIjgKElJlbGVhc2VOYW1lUmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSDAoEbmFtZRgCIAEoCSIVChNSZWxlYXNlTmFtZVJlc3BvbnNlIlgKEExpc3RSb29tc1JlcXVlc3QSDwoHcGF0dGVybhgBIAEoCRIRCglwYWdlX3NpemUYAiABKAUSEgoKcGFnZV90b2tlbhgDIAEoCRIMCgR1c2VyGAQgASgJIk4KEUxpc3RSb29tc1Jlc3BvbnNlEiAKBXJvb21zGAEgAygLMhEucmFmdGNoYXQudjEuUm9vbRIXCg9uZXh0X3BhZ2VfdG9rZW4YAiABKAkicwoSTGlzdE1lbWJlcnNSZXF1ZXN0Eg8KB3Jvb21faWQYASABKAkSEQoJcGFnZV9zaXplGAIgASgFEhIKCnBhZ2VfdG9rZW4YAyABKAkSJQoEcm9sZRgEIAEoDjIXLnJhZnRjaGF0LnYxLk1lbWJlclJvbGUiVAoTTGlzdE1lbWJlcnNSZXNwb25zZRIkCgdtZW1iZXJzGAEgAygLMhMucmFmdGNoYXQudjEuTWVtYmVyEhcKD25leHRfcGFnZV90b2tlbhgCIAEoCSJ9Cg5TZXRSb2xlUmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSDwoHcm9vbV9pZBgCIAEoCRIMCgR1c2VyGAMgASgJEiUKBHJvbGUYBCABKA4yFy5yYWZ0Y2hhdC52MS5NZW1iZXJSb2xlEg8KB2VuZF9iYW4YBSABKAgiEQoPU2V0Um9sZVJlc3BvbnNlIpYBChdTZXRSZWNvcmRLZWVwaW5nUmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSDwoHcm9vbV9pZBgCIAEoCRIaCg1rZWVwX3ZlcnNpb25zGAMgASgISACIAQESFwoKbGVnYWxfaG9sZBgEIAEoCEgBiAEBQhAKDl9rZWVwX3ZlcnNpb25zQg0KC19sZWdhbF9ob2xkIjsKGFNldFJlY29yZEtlZXBpbmdSZXNwb25zZRIfCgRyb29tGAEgASgLMhEucmFmdGNoYXQudjEuUm9vbSI6ChFEZWxldGVSb29tUmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSDwoHcm9vbV9pZBgCIAEoCSIUChJEZWxldGVSb29tUmVzcG9uc2UiawoVRGVsZXRlTWVzc2FnZXNSZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIPCgdyb29tX2lkGAIgASgJEgwKBHNlcXMYAyADKAQSHQoVZXJhc2VfZGVsZXRlZF9zZW5kZXJzGAQgASgIIhgKFkRlbGV0ZU1lc3NhZ2VzUmVzcG9uc2UiTQoSTGlzdFJlcG9ydHNSZXF1ZXN0EhEKCXBhZ2Vfc2l6ZRgBIAEoBRISCgpwYWdlX3Rva2VuGAIgASgJEhAKCHJlc29sdmVkGAMgASgIImEKE0xpc3RSZXBvcnRzUmVzcG9uc2USMQoHcmVwb3J0cxgBIAMoCzIgLnJhZnRjaGF0LmFkbWluLnYxLk1hbmFnZWRSZXBvcnQSFwoPbmV4dF9wYWdlX3Rva2VuGAIgASgJIlMKFFJlc29sdmVSZXBvcnRSZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIRCglyZXBvcnRfaWQYAiABKAkSEgoKcmVzb2x1dGlvbhgDIAEoCSIXChVSZXNvbHZlUmVwb3J0UmVzcG9uc2UiFAoSR2V0U2V0dGluZ3NSZXF1ZXN0IoYBChNHZXRTZXR0aW5nc1Jlc3BvbnNlEicKCHNldHRpbmdzGAEgASgLMhUucmFmdGNoYXQudjEuU2V0dGluZ3MSMAoNYmFja3VwX3dpbmRvdxgCIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIUCgxzdG9yZXNfZmlsZXMYAyABKAgijAUKFVVwZGF0ZVNldHRpbmdzUmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSLgoLZWRpdF93aW5kb3cYAiABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SMAoNZGVsZXRlX3dpbmRvdxgDIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIsCglyZXRlbnRpb24YBCABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SGwoOZ3Vlc3RzX2FsbG93ZWQYBSABKAhIAIgBARIgChNyZWdpc3RyYXRpb25fY2xvc2VkGAYgASgISAGIAQESJQoYbG9uZ2VyX3JldGVudGlvbl9hbGxvd2VkGAcgASgISAKIAQESGAoLcXVvdGFfYnl0ZXMYCCABKANIA4gBARIbCg5tYXhfZmlsZV9ieXRlcxgJIAEoA0gEiAEBEh0KEGZpbGVfcXVvdGFfYnl0ZXMYCiABKANIBYgBARIjChZndWVzdF9maWxlX3F1b3RhX2J5dGVzGAsgASgDSAaIAQESMAoNYmFja3VwX3dpbmRvdxgMIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIfChdjb25maXJtX2JhY2t1cF9kZWxldGlvbhgNIAEoCEIRCg9fZ3Vlc3RzX2FsbG93ZWRCFgoUX3JlZ2lzdHJhdGlvbl9jbG9zZWRCGwoZX2xvbmdlcl9yZXRlbnRpb25fYWxsb3dlZEIOCgxfcXVvdGFfYnl0ZXNCEQoPX21heF9maWxlX2J5dGVzQhMKEV9maWxlX3F1b3RhX2J5dGVzQhkKF19ndWVzdF9maWxlX3F1b3RhX2J5dGVzInMKFlVwZGF0ZVNldHRpbmdzUmVzcG9uc2USJwoIc2V0dGluZ3MYASABKAsyFS5yYWZ0Y2hhdC52MS5TZXR0aW5ncxIwCg1iYWNrdXBfd2luZG93GAIgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uIhIKEExpc3RTaW5rc1JlcXVlc3QiOwoRTGlzdFNpbmtzUmVzcG9uc2USJgoFc2lua3MYASADKAsyFy5yYWZ0Y2hhdC5hZG1pbi52MS5TaW5rMuEOCgxBZG1pblNlcnZpY2USZgoMTGlzdEFjY291bnRzEiYucmFmdGNoYXQuYWRtaW4udjEuTGlzdEFjY291bnRzUmVxdWVzdBonLnJhZnRjaGF0LmFkbWluLnYxLkxpc3RBY2NvdW50c1Jlc3BvbnNlIgWI4f0GARJ7ChNMaXN0TGFyZ2VzdEFjY291bnRzEi0ucmFmdGNoYXQuYWRtaW4udjEuTGlzdExhcmdlc3RBY2NvdW50c1JlcXVlc3QaLi5yYWZ0Y2hhdC5hZG1pbi52MS5MaXN0TGFyZ2VzdEFjY291bnRzUmVzcG9uc2UiBYjh/QYBEmkKDUNyZWF0ZUFjY291bnQSJy5yYWZ0Y2hhdC5hZG1pbi52MS5DcmVhdGVBY2NvdW50UmVxdWVzdBooLnJhZnRjaGF0LmFkbWluLnYxLkNyZWF0ZUFjY291bnRSZXNwb25zZSIFiOH9BgMSaQoNVXBkYXRlQWNjb3VudBInLnJhZnRjaGF0LmFkbWluLnYxLlVwZGF0ZUFjY291bnRSZXF1ZXN0GigucmFmdGNoYXQuYWRtaW4udjEuVXBkYXRlQWNjb3VudFJlc3BvbnNlIgWI4f0GAxJjCgtDcmVhdGVUb2tlbhIlLnJhZnRjaGF0LmFkbWluLnYxLkNyZWF0ZVRva2VuUmVxdWVzdBomLnJhZnRjaGF0LmFkbWluLnYxLkNyZWF0ZVRva2VuUmVzcG9uc2UiBYjh/QYDEmkKDURlbGV0ZUFjY291bnQSJy5yYWZ0Y2hhdC5hZG1pbi52MS5EZWxldGVBY2NvdW50UmVxdWVzdBooLnJhZnRjaGF0LmFkbWluLnYxLkRlbGV0ZUFjY291bnRSZXNwb25zZSIFiOH9BgMSYwoLUmVsZWFzZU5hbWUSJS5yYWZ0Y2hhdC5hZG1pbi52MS5SZWxlYXNlTmFtZVJlcXVlc3QaJi5yYWZ0Y2hhdC5hZG1pbi52MS5SZWxlYXNlTmFtZVJlc3BvbnNlIgWI4f0GAxJdCglMaXN0Um9vbXMSIy5yYWZ0Y2hhdC5hZG1pbi52MS5MaXN0Um9vbXNSZXF1ZXN0GiQucmFmdGNoYXQuYWRtaW4udjEuTGlzdFJvb21zUmVzcG9uc2UiBYjh/QYBEmMKC0xpc3RNZW1iZXJzEiUucmFmdGNoYXQuYWRtaW4udjEuTGlzdE1lbWJlcnNSZXF1ZXN0GiYucmFmdGNoYXQuYWRtaW4udjEuTGlzdE1lbWJlcnNSZXNwb25zZSIFiOH9BgESVwoHU2V0Um9sZRIhLnJhZnRjaGF0LmFkbWluLnYxLlNldFJvbGVSZXF1ZXN0GiIucmFmdGNoYXQuYWRtaW4udjEuU2V0Um9sZVJlc3BvbnNlIgWI4f0GAxJyChBTZXRSZWNvcmRLZWVwaW5nEioucmFmdGNoYXQuYWRtaW4udjEuU2V0UmVjb3JkS2VlcGluZ1JlcXVlc3QaKy5yYWZ0Y2hhdC5hZG1pbi52MS5TZXRSZWNvcmRLZWVwaW5nUmVzcG9uc2UiBYjh/QYDEmAKCkRlbGV0ZVJvb20SJC5yYWZ0Y2hhdC5hZG1pbi52MS5EZWxldGVSb29tUmVxdWVzdBolLnJhZnRjaGF0LmFkbWluLnYxLkRlbGV0ZVJvb21SZXNwb25zZSIFiOH9BgMSbAoORGVsZXRlTWVzc2FnZXMSKC5yYWZ0Y2hhdC5hZG1pbi52MS5EZWxldGVNZXNzYWdlc1JlcXVlc3QaKS5yYWZ0Y2hhdC5hZG1pbi52MS5EZWxldGVNZXNzYWdlc1Jlc3BvbnNlIgWI4f0GAxJjCgtMaXN0UmVwb3J0cxIlLnJhZnRjaGF0LmFkbWluLnYxLkxpc3RSZXBvcnRzUmVxdWVzdBomLnJhZnRjaGF0LmFkbWluLnYxLkxpc3RSZXBvcnRzUmVzcG9uc2UiBYjh/QYBEmkKDVJlc29sdmVSZXBvcnQSJy5yYWZ0Y2hhdC5hZG1pbi52MS5SZXNvbHZlUmVwb3J0UmVxdWVzdBooLnJhZnRjaGF0LmFkbWluLnYxLlJlc29sdmVSZXBvcnRSZXNwb25zZSIFiOH9BgMSYwoLR2V0U2V0dGluZ3MSJS5yYWZ0Y2hhdC5hZG1pbi52MS5HZXRTZXR0aW5nc1JlcXVlc3QaJi5yYWZ0Y2hhdC5hZG1pbi52MS5HZXRTZXR0aW5nc1Jlc3BvbnNlIgWI4f0GARJsCg5VcGRhdGVTZXR0aW5ncxIoLnJhZnRjaGF0LmFkbWluLnYxLlVwZGF0ZVNldHRpbmdzUmVxdWVzdBopLnJhZnRjaGF0LmFkbWluLnYxLlVwZGF0ZVNldHRpbmdzUmVzcG9uc2UiBYjh/QYDEl0KCUxpc3RTaW5rcxIjLnJhZnRjaGF0LmFkbWluLnYxLkxpc3RTaW5rc1JlcXVlc3QaJC5yYWZ0Y2hhdC5hZG1pbi52MS5MaXN0U2lua3NSZXNwb25zZSIFiOH9BgFCJlokZXhhbXBsZS5jb20vY2hhdC9ycGMvYWRtaW5wYjthZG1pbnBiYgZwcm90bzM", [file_google_protobuf_duration, file_google_protobuf_timestamp, file_raftchat_v1_account, file_raftchat_v1_cluster, file_raftchat_v1_message, file_raftchat_v1_method, file_raftchat_v1_profile, file_raftchat_v1_room]);
+  fileDesc("Ch1yYWZ0Y2hhdC9hZG1pbi92MS9hZG1pbi5wcm90bxIRcmFmdGNoYXQuYWRtaW4udjEi0QEKDk1hbmFnZWRBY2NvdW50EiUKB2FjY291bnQYASABKAsyFC5yYWZ0Y2hhdC52MS5BY2NvdW50EhAKCGRpc2FibGVkGAIgASgIEhQKDHN0b3JlZF9ieXRlcxgDIAEoAxIYCgtxdW90YV9ieXRlcxgEIAEoA0gAiAEBEhIKCmZpbGVfYnl0ZXMYBSABKAMSHQoQZmlsZV9xdW90YV9ieXRlcxgGIAEoA0gBiAEBQg4KDF9xdW90YV9ieXRlc0ITChFfZmlsZV9xdW90YV9ieXRlcyL3AQoNTWFuYWdlZFJlcG9ydBIjCgZyZXBvcnQYASABKAsyEy5yYWZ0Y2hhdC52MS5SZXBvcnQSLwoLY3JlYXRlX3RpbWUYAiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEh8KBHJvb20YAyABKAsyES5yYWZ0Y2hhdC52MS5Sb29tEhcKD21lc3NhZ2VfZGVsZXRlZBgEIAEoCBIwCgxyZXNvbHZlX3RpbWUYBSABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEhAKCHJlc29sdmVyGAYgASgJEhIKCnJlc29sdXRpb24YByABKAkiaAoEU2luaxIMCgRuYW1lGAEgASgJEiYKA2xhZxgCIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIqCgdtYXhfbGFnGAMgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uImcKE0xpc3RBY2NvdW50c1JlcXVlc3QSDwoHcGF0dGVybhgBIAEoCRIRCglwYWdlX3NpemUYAiABKAUSEgoKcGFnZV90b2tlbhgDIAEoCRIYChBwcmV2aWV3X2RlbGV0aW9uGAQgASgIIqIBChRMaXN0QWNjb3VudHNSZXNwb25zZRIzCghhY2NvdW50cxgBIAMoCzIhLnJhZnRjaGF0LmFkbWluLnYxLk1hbmFnZWRBY2NvdW50EhcKD25leHRfcGFnZV90b2tlbhgCIAEoCRI8ChBkZWxldGlvbl9wcmV2aWV3GAMgASgLMiIucmFmdGNoYXQuYWRtaW4udjEuRGVsZXRpb25QcmV2aWV3ImgKD0RlbGV0aW9uUHJldmlldxIPCgdkZWxldGVkGAEgASgIEhAKCGVyYXNhYmxlGAIgASgIEhQKDGhlbGRfcm9vbV9pZBgDIAEoCRIcChRlcmFzdXJlX2hlbGRfcm9vbV9pZBgEIAEoCSIvChpMaXN0TGFyZ2VzdEFjY291bnRzUmVxdWVzdBIRCglwYWdlX3NpemUYASABKAUiUgobTGlzdExhcmdlc3RBY2NvdW50c1Jlc3BvbnNlEjMKCGFjY291bnRzGAEgAygLMiEucmFmdGNoYXQuYWRtaW4udjEuTWFuYWdlZEFjY291bnQiiwEKFENyZWF0ZUFjY291bnRSZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIMCgRuYW1lGAIgASgJEiYKBGtpbmQYAyABKA4yGC5yYWZ0Y2hhdC52MS5BY2NvdW50S2luZBIVCghwYXNzd29yZBgEIAEoCUIDgAEBEhAKCG9wZXJhdG9yGAUgASgIIksKFUNyZWF0ZUFjY291bnRSZXNwb25zZRIyCgdhY2NvdW50GAEgASgLMiEucmFmdGNoYXQuYWRtaW4udjEuTWFuYWdlZEFjY291bnQitQIKFFVwZGF0ZUFjY291bnRSZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIMCgR1c2VyGAIgASgJEiYKBGtpbmQYAyABKA4yGC5yYWZ0Y2hhdC52MS5BY2NvdW50S2luZBIVCghwYXNzd29yZBgEIAEoCUIDgAEBEhUKCG9wZXJhdG9yGAUgASgISACIAQESFQoIZGlzYWJsZWQYBiABKAhIAYgBARIUCgxlbmRfc2Vzc2lvbnMYByABKAgSGAoLcXVvdGFfYnl0ZXMYCCABKANIAogBARIdChBmaWxlX3F1b3RhX2J5dGVzGAkgASgDSAOIAQFCCwoJX29wZXJhdG9yQgsKCV9kaXNhYmxlZEIOCgxfcXVvdGFfYnl0ZXNCEwoRX2ZpbGVfcXVvdGFfYnl0ZXMiXAoVVXBkYXRlQWNjb3VudFJlc3BvbnNlEjIKB2FjY291bnQYASABKAsyIS5yYWZ0Y2hhdC5hZG1pbi52MS5NYW5hZ2VkQWNjb3VudBIPCgdjcmVhdGVkGAIgASgIIjEKEkNyZWF0ZVRva2VuUmVxdWVzdBIMCgR1c2VyGAEgASgJEg0KBWxhYmVsGAIgASgJIikKE0NyZWF0ZVRva2VuUmVzcG9uc2USEgoFdG9rZW4YASABKAlCA4ABASJJChREZWxldGVBY2NvdW50UmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSDAoEdXNlchgCIAEoCRINCgVlcmFzZRgDIAEoCCIXChVEZWxldGVBY2NvdW50UmVzcG9uc2UiOAoSUmVsZWFzZU5hbWVSZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIMCgRuYW1lGAIgASgJIhUKE1JlbGVhc2VOYW1lUmVzcG9uc2UibAoQTGlzdFJvb21zUmVxdWVzdBIPCgdwYXR0ZXJuGAEgASgJEhEKCXBhZ2Vfc2l6ZRgCIAEoBRISCgpwYWdlX3Rva2VuGAMgASgJEgwKBHVzZXIYBCABKAkSEgoKbGVnYWxfaG9sZBgFIAEoCCJOChFMaXN0Um9vbXNSZXNwb25zZRIgCgVyb29tcxgBIAMoCzIRLnJhZnRjaGF0LnYxLlJvb20SFwoPbmV4dF9wYWdlX3Rva2VuGAIgASgJInMKEkxpc3RNZW1iZXJzUmVxdWVzdBIPCgdyb29tX2lkGAEgASgJEhEKCXBhZ2Vfc2l6ZRgCIAEoBRISCgpwYWdlX3Rva2VuGAMgASgJEiUKBHJvbGUYBCABKA4yFy5yYWZ0Y2hhdC52MS5NZW1iZXJSb2xlIlQKE0xpc3RNZW1iZXJzUmVzcG9uc2USJAoHbWVtYmVycxgBIAMoCzITLnJhZnRjaGF0LnYxLk1lbWJlchIXCg9uZXh0X3BhZ2VfdG9rZW4YAiABKAkifQoOU2V0Um9sZVJlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEg8KB3Jvb21faWQYAiABKAkSDAoEdXNlchgDIAEoCRIlCgRyb2xlGAQgASgOMhcucmFmdGNoYXQudjEuTWVtYmVyUm9sZRIPCgdlbmRfYmFuGAUgASgIIhEKD1NldFJvbGVSZXNwb25zZSKWAQoXU2V0UmVjb3JkS2VlcGluZ1JlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEg8KB3Jvb21faWQYAiABKAkSGgoNa2VlcF92ZXJzaW9ucxgDIAEoCEgAiAEBEhcKCmxlZ2FsX2hvbGQYBCABKAhIAYgBAUIQCg5fa2VlcF92ZXJzaW9uc0INCgtfbGVnYWxfaG9sZCI7ChhTZXRSZWNvcmRLZWVwaW5nUmVzcG9uc2USHwoEcm9vbRgBIAEoCzIRLnJhZnRjaGF0LnYxLlJvb20iOgoRRGVsZXRlUm9vbVJlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEg8KB3Jvb21faWQYAiABKAkiFAoSRGVsZXRlUm9vbVJlc3BvbnNlImsKFURlbGV0ZU1lc3NhZ2VzUmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSDwoHcm9vbV9pZBgCIAEoCRIMCgRzZXFzGAMgAygEEh0KFWVyYXNlX2RlbGV0ZWRfc2VuZGVycxgEIAEoCCIYChZEZWxldGVNZXNzYWdlc1Jlc3BvbnNlIk0KEkxpc3RSZXBvcnRzUmVxdWVzdBIRCglwYWdlX3NpemUYASABKAUSEgoKcGFnZV90b2tlbhgCIAEoCRIQCghyZXNvbHZlZBgDIAEoCCJhChNMaXN0UmVwb3J0c1Jlc3BvbnNlEjEKB3JlcG9ydHMYASADKAsyIC5yYWZ0Y2hhdC5hZG1pbi52MS5NYW5hZ2VkUmVwb3J0EhcKD25leHRfcGFnZV90b2tlbhgCIAEoCSJTChRSZXNvbHZlUmVwb3J0UmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSEQoJcmVwb3J0X2lkGAIgASgJEhIKCnJlc29sdXRpb24YAyABKAkiFwoVUmVzb2x2ZVJlcG9ydFJlc3BvbnNlIhQKEkdldFNldHRpbmdzUmVxdWVzdCKGAQoTR2V0U2V0dGluZ3NSZXNwb25zZRInCghzZXR0aW5ncxgBIAEoCzIVLnJhZnRjaGF0LnYxLlNldHRpbmdzEjAKDWJhY2t1cF93aW5kb3cYAiABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SFAoMc3RvcmVzX2ZpbGVzGAMgASgIIowFChVVcGRhdGVTZXR0aW5nc1JlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEi4KC2VkaXRfd2luZG93GAIgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEjAKDWRlbGV0ZV93aW5kb3cYAyABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SLAoJcmV0ZW50aW9uGAQgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEhsKDmd1ZXN0c19hbGxvd2VkGAUgASgISACIAQESIAoTcmVnaXN0cmF0aW9uX2Nsb3NlZBgGIAEoCEgBiAEBEiUKGGxvbmdlcl9yZXRlbnRpb25fYWxsb3dlZBgHIAEoCEgCiAEBEhgKC3F1b3RhX2J5dGVzGAggASgDSAOIAQESGwoObWF4X2ZpbGVfYnl0ZXMYCSABKANIBIgBARIdChBmaWxlX3F1b3RhX2J5dGVzGAogASgDSAWIAQESIwoWZ3Vlc3RfZmlsZV9xdW90YV9ieXRlcxgLIAEoA0gGiAEBEjAKDWJhY2t1cF93aW5kb3cYDCABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SHwoXY29uZmlybV9iYWNrdXBfZGVsZXRpb24YDSABKAhCEQoPX2d1ZXN0c19hbGxvd2VkQhYKFF9yZWdpc3RyYXRpb25fY2xvc2VkQhsKGV9sb25nZXJfcmV0ZW50aW9uX2FsbG93ZWRCDgoMX3F1b3RhX2J5dGVzQhEKD19tYXhfZmlsZV9ieXRlc0ITChFfZmlsZV9xdW90YV9ieXRlc0IZChdfZ3Vlc3RfZmlsZV9xdW90YV9ieXRlcyJzChZVcGRhdGVTZXR0aW5nc1Jlc3BvbnNlEicKCHNldHRpbmdzGAEgASgLMhUucmFmdGNoYXQudjEuU2V0dGluZ3MSMAoNYmFja3VwX3dpbmRvdxgCIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbiISChBMaXN0U2lua3NSZXF1ZXN0IjsKEUxpc3RTaW5rc1Jlc3BvbnNlEiYKBXNpbmtzGAEgAygLMhcucmFmdGNoYXQuYWRtaW4udjEuU2luazLhDgoMQWRtaW5TZXJ2aWNlEmYKDExpc3RBY2NvdW50cxImLnJhZnRjaGF0LmFkbWluLnYxLkxpc3RBY2NvdW50c1JlcXVlc3QaJy5yYWZ0Y2hhdC5hZG1pbi52MS5MaXN0QWNjb3VudHNSZXNwb25zZSIFiOH9BgESewoTTGlzdExhcmdlc3RBY2NvdW50cxItLnJhZnRjaGF0LmFkbWluLnYxLkxpc3RMYXJnZXN0QWNjb3VudHNSZXF1ZXN0Gi4ucmFmdGNoYXQuYWRtaW4udjEuTGlzdExhcmdlc3RBY2NvdW50c1Jlc3BvbnNlIgWI4f0GARJpCg1DcmVhdGVBY2NvdW50EicucmFmdGNoYXQuYWRtaW4udjEuQ3JlYXRlQWNjb3VudFJlcXVlc3QaKC5yYWZ0Y2hhdC5hZG1pbi52MS5DcmVhdGVBY2NvdW50UmVzcG9uc2UiBYjh/QYDEmkKDVVwZGF0ZUFjY291bnQSJy5yYWZ0Y2hhdC5hZG1pbi52MS5VcGRhdGVBY2NvdW50UmVxdWVzdBooLnJhZnRjaGF0LmFkbWluLnYxLlVwZGF0ZUFjY291bnRSZXNwb25zZSIFiOH9BgMSYwoLQ3JlYXRlVG9rZW4SJS5yYWZ0Y2hhdC5hZG1pbi52MS5DcmVhdGVUb2tlblJlcXVlc3QaJi5yYWZ0Y2hhdC5hZG1pbi52MS5DcmVhdGVUb2tlblJlc3BvbnNlIgWI4f0GAxJpCg1EZWxldGVBY2NvdW50EicucmFmdGNoYXQuYWRtaW4udjEuRGVsZXRlQWNjb3VudFJlcXVlc3QaKC5yYWZ0Y2hhdC5hZG1pbi52MS5EZWxldGVBY2NvdW50UmVzcG9uc2UiBYjh/QYDEmMKC1JlbGVhc2VOYW1lEiUucmFmdGNoYXQuYWRtaW4udjEuUmVsZWFzZU5hbWVSZXF1ZXN0GiYucmFmdGNoYXQuYWRtaW4udjEuUmVsZWFzZU5hbWVSZXNwb25zZSIFiOH9BgMSXQoJTGlzdFJvb21zEiMucmFmdGNoYXQuYWRtaW4udjEuTGlzdFJvb21zUmVxdWVzdBokLnJhZnRjaGF0LmFkbWluLnYxLkxpc3RSb29tc1Jlc3BvbnNlIgWI4f0GARJjCgtMaXN0TWVtYmVycxIlLnJhZnRjaGF0LmFkbWluLnYxLkxpc3RNZW1iZXJzUmVxdWVzdBomLnJhZnRjaGF0LmFkbWluLnYxLkxpc3RNZW1iZXJzUmVzcG9uc2UiBYjh/QYBElcKB1NldFJvbGUSIS5yYWZ0Y2hhdC5hZG1pbi52MS5TZXRSb2xlUmVxdWVzdBoiLnJhZnRjaGF0LmFkbWluLnYxLlNldFJvbGVSZXNwb25zZSIFiOH9BgMScgoQU2V0UmVjb3JkS2VlcGluZxIqLnJhZnRjaGF0LmFkbWluLnYxLlNldFJlY29yZEtlZXBpbmdSZXF1ZXN0GisucmFmdGNoYXQuYWRtaW4udjEuU2V0UmVjb3JkS2VlcGluZ1Jlc3BvbnNlIgWI4f0GAxJgCgpEZWxldGVSb29tEiQucmFmdGNoYXQuYWRtaW4udjEuRGVsZXRlUm9vbVJlcXVlc3QaJS5yYWZ0Y2hhdC5hZG1pbi52MS5EZWxldGVSb29tUmVzcG9uc2UiBYjh/QYDEmwKDkRlbGV0ZU1lc3NhZ2VzEigucmFmdGNoYXQuYWRtaW4udjEuRGVsZXRlTWVzc2FnZXNSZXF1ZXN0GikucmFmdGNoYXQuYWRtaW4udjEuRGVsZXRlTWVzc2FnZXNSZXNwb25zZSIFiOH9BgMSYwoLTGlzdFJlcG9ydHMSJS5yYWZ0Y2hhdC5hZG1pbi52MS5MaXN0UmVwb3J0c1JlcXVlc3QaJi5yYWZ0Y2hhdC5hZG1pbi52MS5MaXN0UmVwb3J0c1Jlc3BvbnNlIgWI4f0GARJpCg1SZXNvbHZlUmVwb3J0EicucmFmdGNoYXQuYWRtaW4udjEuUmVzb2x2ZVJlcG9ydFJlcXVlc3QaKC5yYWZ0Y2hhdC5hZG1pbi52MS5SZXNvbHZlUmVwb3J0UmVzcG9uc2UiBYjh/QYDEmMKC0dldFNldHRpbmdzEiUucmFmdGNoYXQuYWRtaW4udjEuR2V0U2V0dGluZ3NSZXF1ZXN0GiYucmFmdGNoYXQuYWRtaW4udjEuR2V0U2V0dGluZ3NSZXNwb25zZSIFiOH9BgESbAoOVXBkYXRlU2V0dGluZ3MSKC5yYWZ0Y2hhdC5hZG1pbi52MS5VcGRhdGVTZXR0aW5nc1JlcXVlc3QaKS5yYWZ0Y2hhdC5hZG1pbi52MS5VcGRhdGVTZXR0aW5nc1Jlc3BvbnNlIgWI4f0GAxJdCglMaXN0U2lua3MSIy5yYWZ0Y2hhdC5hZG1pbi52MS5MaXN0U2lua3NSZXF1ZXN0GiQucmFmdGNoYXQuYWRtaW4udjEuTGlzdFNpbmtzUmVzcG9uc2UiBYjh/QYBQiZaJGV4YW1wbGUuY29tL2NoYXQvcnBjL2FkbWlucGI7YWRtaW5wYmIGcHJvdG8z", [file_google_protobuf_duration, file_google_protobuf_timestamp, file_raftchat_v1_account, file_raftchat_v1_cluster, file_raftchat_v1_message, file_raftchat_v1_method, file_raftchat_v1_profile, file_raftchat_v1_room]);
 
 /**
  * ManagedAccount is an account as operators see it.
@@ -208,6 +208,13 @@ export type ListAccountsRequest = Message<"raftchat.admin.v1.ListAccountsRequest
    * @generated from field: string page_token = 3;
    */
   pageToken: string;
+
+  /**
+   * Also say what DeleteAccount would find, if the pattern were its user.
+   *
+   * @generated from field: bool preview_deletion = 4;
+   */
+  previewDeletion: boolean;
 };
 
 /**
@@ -232,6 +239,13 @@ export type ListAccountsResponse = Message<"raftchat.admin.v1.ListAccountsRespon
    * @generated from field: string next_page_token = 2;
    */
   nextPageToken: string;
+
+  /**
+   * Only set with preview_deletion.
+   *
+   * @generated from field: raftchat.admin.v1.DeletionPreview deletion_preview = 3;
+   */
+  deletionPreview?: DeletionPreview | undefined;
 };
 
 /**
@@ -240,6 +254,48 @@ export type ListAccountsResponse = Message<"raftchat.admin.v1.ListAccountsRespon
  */
 export const ListAccountsResponseSchema: GenMessage<ListAccountsResponse> = /*@__PURE__*/
   messageDesc(file_raftchat_admin_v1_admin, 4);
+
+/**
+ * DeletionPreview is what DeleteAccount would find for a name.
+ *
+ * @generated from message raftchat.admin.v1.DeletionPreview
+ */
+export type DeletionPreview = Message<"raftchat.admin.v1.DeletionPreview"> & {
+  /**
+   * Whether an account with this name was deleted in the last 30 days.
+   *
+   * @generated from field: bool deleted = 1;
+   */
+  deleted: boolean;
+
+  /**
+   * Whether DeleteAccountRequest.erase can still erase a deleted account.
+   *
+   * @generated from field: bool erasable = 2;
+   */
+  erasable: boolean;
+
+  /**
+   * A room whose legal hold forbids the deletion, or empty.
+   *
+   * @generated from field: string held_room_id = 3;
+   */
+  heldRoomId: string;
+
+  /**
+   * The same with erase, which also concerns deleted accounts with this name.
+   *
+   * @generated from field: string erasure_held_room_id = 4;
+   */
+  erasureHeldRoomId: string;
+};
+
+/**
+ * Describes the message raftchat.admin.v1.DeletionPreview.
+ * Use `create(DeletionPreviewSchema)` to create a new message.
+ */
+export const DeletionPreviewSchema: GenMessage<DeletionPreview> = /*@__PURE__*/
+  messageDesc(file_raftchat_admin_v1_admin, 5);
 
 /**
  * @generated from message raftchat.admin.v1.ListLargestAccountsRequest
@@ -258,7 +314,7 @@ export type ListLargestAccountsRequest = Message<"raftchat.admin.v1.ListLargestA
  * Use `create(ListLargestAccountsRequestSchema)` to create a new message.
  */
 export const ListLargestAccountsRequestSchema: GenMessage<ListLargestAccountsRequest> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_admin, 5);
+  messageDesc(file_raftchat_admin_v1_admin, 6);
 
 /**
  * @generated from message raftchat.admin.v1.ListLargestAccountsResponse
@@ -277,7 +333,7 @@ export type ListLargestAccountsResponse = Message<"raftchat.admin.v1.ListLargest
  * Use `create(ListLargestAccountsResponseSchema)` to create a new message.
  */
 export const ListLargestAccountsResponseSchema: GenMessage<ListLargestAccountsResponse> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_admin, 6);
+  messageDesc(file_raftchat_admin_v1_admin, 7);
 
 /**
  * @generated from message raftchat.admin.v1.CreateAccountRequest
@@ -323,7 +379,7 @@ export type CreateAccountRequest = Message<"raftchat.admin.v1.CreateAccountReque
  * Use `create(CreateAccountRequestSchema)` to create a new message.
  */
 export const CreateAccountRequestSchema: GenMessage<CreateAccountRequest> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_admin, 7);
+  messageDesc(file_raftchat_admin_v1_admin, 8);
 
 /**
  * @generated from message raftchat.admin.v1.CreateAccountResponse
@@ -342,7 +398,7 @@ export type CreateAccountResponse = Message<"raftchat.admin.v1.CreateAccountResp
  * Use `create(CreateAccountResponseSchema)` to create a new message.
  */
 export const CreateAccountResponseSchema: GenMessage<CreateAccountResponse> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_admin, 8);
+  messageDesc(file_raftchat_admin_v1_admin, 9);
 
 /**
  * @generated from message raftchat.admin.v1.UpdateAccountRequest
@@ -417,7 +473,7 @@ export type UpdateAccountRequest = Message<"raftchat.admin.v1.UpdateAccountReque
  * Use `create(UpdateAccountRequestSchema)` to create a new message.
  */
 export const UpdateAccountRequestSchema: GenMessage<UpdateAccountRequest> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_admin, 9);
+  messageDesc(file_raftchat_admin_v1_admin, 10);
 
 /**
  * @generated from message raftchat.admin.v1.UpdateAccountResponse
@@ -429,6 +485,14 @@ export type UpdateAccountResponse = Message<"raftchat.admin.v1.UpdateAccountResp
    * @generated from field: raftchat.admin.v1.ManagedAccount account = 1;
    */
   account?: ManagedAccount | undefined;
+
+  /**
+   * Whether the call has created the account in order to disable it. Either the
+   * user has never made a call, or the ID is misspelled.
+   *
+   * @generated from field: bool created = 2;
+   */
+  created: boolean;
 };
 
 /**
@@ -436,7 +500,7 @@ export type UpdateAccountResponse = Message<"raftchat.admin.v1.UpdateAccountResp
  * Use `create(UpdateAccountResponseSchema)` to create a new message.
  */
 export const UpdateAccountResponseSchema: GenMessage<UpdateAccountResponse> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_admin, 10);
+  messageDesc(file_raftchat_admin_v1_admin, 11);
 
 /**
  * @generated from message raftchat.admin.v1.CreateTokenRequest
@@ -462,7 +526,7 @@ export type CreateTokenRequest = Message<"raftchat.admin.v1.CreateTokenRequest">
  * Use `create(CreateTokenRequestSchema)` to create a new message.
  */
 export const CreateTokenRequestSchema: GenMessage<CreateTokenRequest> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_admin, 11);
+  messageDesc(file_raftchat_admin_v1_admin, 12);
 
 /**
  * @generated from message raftchat.admin.v1.CreateTokenResponse
@@ -482,7 +546,7 @@ export type CreateTokenResponse = Message<"raftchat.admin.v1.CreateTokenResponse
  * Use `create(CreateTokenResponseSchema)` to create a new message.
  */
 export const CreateTokenResponseSchema: GenMessage<CreateTokenResponse> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_admin, 12);
+  messageDesc(file_raftchat_admin_v1_admin, 13);
 
 /**
  * @generated from message raftchat.admin.v1.DeleteAccountRequest
@@ -514,7 +578,7 @@ export type DeleteAccountRequest = Message<"raftchat.admin.v1.DeleteAccountReque
  * Use `create(DeleteAccountRequestSchema)` to create a new message.
  */
 export const DeleteAccountRequestSchema: GenMessage<DeleteAccountRequest> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_admin, 13);
+  messageDesc(file_raftchat_admin_v1_admin, 14);
 
 /**
  * @generated from message raftchat.admin.v1.DeleteAccountResponse
@@ -527,7 +591,7 @@ export type DeleteAccountResponse = Message<"raftchat.admin.v1.DeleteAccountResp
  * Use `create(DeleteAccountResponseSchema)` to create a new message.
  */
 export const DeleteAccountResponseSchema: GenMessage<DeleteAccountResponse> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_admin, 14);
+  messageDesc(file_raftchat_admin_v1_admin, 15);
 
 /**
  * @generated from message raftchat.admin.v1.ReleaseNameRequest
@@ -551,7 +615,7 @@ export type ReleaseNameRequest = Message<"raftchat.admin.v1.ReleaseNameRequest">
  * Use `create(ReleaseNameRequestSchema)` to create a new message.
  */
 export const ReleaseNameRequestSchema: GenMessage<ReleaseNameRequest> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_admin, 15);
+  messageDesc(file_raftchat_admin_v1_admin, 16);
 
 /**
  * @generated from message raftchat.admin.v1.ReleaseNameResponse
@@ -564,7 +628,7 @@ export type ReleaseNameResponse = Message<"raftchat.admin.v1.ReleaseNameResponse
  * Use `create(ReleaseNameResponseSchema)` to create a new message.
  */
 export const ReleaseNameResponseSchema: GenMessage<ReleaseNameResponse> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_admin, 16);
+  messageDesc(file_raftchat_admin_v1_admin, 17);
 
 /**
  * @generated from message raftchat.admin.v1.ListRoomsRequest
@@ -596,6 +660,14 @@ export type ListRoomsRequest = Message<"raftchat.admin.v1.ListRoomsRequest"> & {
    * @generated from field: string user = 4;
    */
   user: string;
+
+  /**
+   * List only the rooms on a legal hold. A node of an earlier version ignores
+   * this field, so check Room.legal_hold during an upgrade.
+   *
+   * @generated from field: bool legal_hold = 5;
+   */
+  legalHold: boolean;
 };
 
 /**
@@ -603,7 +675,7 @@ export type ListRoomsRequest = Message<"raftchat.admin.v1.ListRoomsRequest"> & {
  * Use `create(ListRoomsRequestSchema)` to create a new message.
  */
 export const ListRoomsRequestSchema: GenMessage<ListRoomsRequest> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_admin, 17);
+  messageDesc(file_raftchat_admin_v1_admin, 18);
 
 /**
  * @generated from message raftchat.admin.v1.ListRoomsResponse
@@ -629,7 +701,7 @@ export type ListRoomsResponse = Message<"raftchat.admin.v1.ListRoomsResponse"> &
  * Use `create(ListRoomsResponseSchema)` to create a new message.
  */
 export const ListRoomsResponseSchema: GenMessage<ListRoomsResponse> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_admin, 18);
+  messageDesc(file_raftchat_admin_v1_admin, 19);
 
 /**
  * @generated from message raftchat.admin.v1.ListMembersRequest
@@ -663,7 +735,7 @@ export type ListMembersRequest = Message<"raftchat.admin.v1.ListMembersRequest">
  * Use `create(ListMembersRequestSchema)` to create a new message.
  */
 export const ListMembersRequestSchema: GenMessage<ListMembersRequest> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_admin, 19);
+  messageDesc(file_raftchat_admin_v1_admin, 20);
 
 /**
  * @generated from message raftchat.admin.v1.ListMembersResponse
@@ -687,7 +759,7 @@ export type ListMembersResponse = Message<"raftchat.admin.v1.ListMembersResponse
  * Use `create(ListMembersResponseSchema)` to create a new message.
  */
 export const ListMembersResponseSchema: GenMessage<ListMembersResponse> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_admin, 20);
+  messageDesc(file_raftchat_admin_v1_admin, 21);
 
 /**
  * @generated from message raftchat.admin.v1.SetRoleRequest
@@ -732,7 +804,7 @@ export type SetRoleRequest = Message<"raftchat.admin.v1.SetRoleRequest"> & {
  * Use `create(SetRoleRequestSchema)` to create a new message.
  */
 export const SetRoleRequestSchema: GenMessage<SetRoleRequest> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_admin, 21);
+  messageDesc(file_raftchat_admin_v1_admin, 22);
 
 /**
  * @generated from message raftchat.admin.v1.SetRoleResponse
@@ -745,7 +817,7 @@ export type SetRoleResponse = Message<"raftchat.admin.v1.SetRoleResponse"> & {
  * Use `create(SetRoleResponseSchema)` to create a new message.
  */
 export const SetRoleResponseSchema: GenMessage<SetRoleResponse> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_admin, 22);
+  messageDesc(file_raftchat_admin_v1_admin, 23);
 
 /**
  * SetRecordKeepingRequest changes only the fields that are set.
@@ -783,7 +855,7 @@ export type SetRecordKeepingRequest = Message<"raftchat.admin.v1.SetRecordKeepin
  * Use `create(SetRecordKeepingRequestSchema)` to create a new message.
  */
 export const SetRecordKeepingRequestSchema: GenMessage<SetRecordKeepingRequest> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_admin, 23);
+  messageDesc(file_raftchat_admin_v1_admin, 24);
 
 /**
  * @generated from message raftchat.admin.v1.SetRecordKeepingResponse
@@ -802,7 +874,7 @@ export type SetRecordKeepingResponse = Message<"raftchat.admin.v1.SetRecordKeepi
  * Use `create(SetRecordKeepingResponseSchema)` to create a new message.
  */
 export const SetRecordKeepingResponseSchema: GenMessage<SetRecordKeepingResponse> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_admin, 24);
+  messageDesc(file_raftchat_admin_v1_admin, 25);
 
 /**
  * @generated from message raftchat.admin.v1.DeleteRoomRequest
@@ -824,7 +896,7 @@ export type DeleteRoomRequest = Message<"raftchat.admin.v1.DeleteRoomRequest"> &
  * Use `create(DeleteRoomRequestSchema)` to create a new message.
  */
 export const DeleteRoomRequestSchema: GenMessage<DeleteRoomRequest> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_admin, 25);
+  messageDesc(file_raftchat_admin_v1_admin, 26);
 
 /**
  * @generated from message raftchat.admin.v1.DeleteRoomResponse
@@ -837,7 +909,7 @@ export type DeleteRoomResponse = Message<"raftchat.admin.v1.DeleteRoomResponse">
  * Use `create(DeleteRoomResponseSchema)` to create a new message.
  */
 export const DeleteRoomResponseSchema: GenMessage<DeleteRoomResponse> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_admin, 26);
+  messageDesc(file_raftchat_admin_v1_admin, 27);
 
 /**
  * @generated from message raftchat.admin.v1.DeleteMessagesRequest
@@ -875,7 +947,7 @@ export type DeleteMessagesRequest = Message<"raftchat.admin.v1.DeleteMessagesReq
  * Use `create(DeleteMessagesRequestSchema)` to create a new message.
  */
 export const DeleteMessagesRequestSchema: GenMessage<DeleteMessagesRequest> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_admin, 27);
+  messageDesc(file_raftchat_admin_v1_admin, 28);
 
 /**
  * @generated from message raftchat.admin.v1.DeleteMessagesResponse
@@ -888,7 +960,7 @@ export type DeleteMessagesResponse = Message<"raftchat.admin.v1.DeleteMessagesRe
  * Use `create(DeleteMessagesResponseSchema)` to create a new message.
  */
 export const DeleteMessagesResponseSchema: GenMessage<DeleteMessagesResponse> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_admin, 28);
+  messageDesc(file_raftchat_admin_v1_admin, 29);
 
 /**
  * @generated from message raftchat.admin.v1.ListReportsRequest
@@ -917,7 +989,7 @@ export type ListReportsRequest = Message<"raftchat.admin.v1.ListReportsRequest">
  * Use `create(ListReportsRequestSchema)` to create a new message.
  */
 export const ListReportsRequestSchema: GenMessage<ListReportsRequest> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_admin, 29);
+  messageDesc(file_raftchat_admin_v1_admin, 30);
 
 /**
  * @generated from message raftchat.admin.v1.ListReportsResponse
@@ -941,7 +1013,7 @@ export type ListReportsResponse = Message<"raftchat.admin.v1.ListReportsResponse
  * Use `create(ListReportsResponseSchema)` to create a new message.
  */
 export const ListReportsResponseSchema: GenMessage<ListReportsResponse> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_admin, 30);
+  messageDesc(file_raftchat_admin_v1_admin, 31);
 
 /**
  * @generated from message raftchat.admin.v1.ResolveReportRequest
@@ -972,7 +1044,7 @@ export type ResolveReportRequest = Message<"raftchat.admin.v1.ResolveReportReque
  * Use `create(ResolveReportRequestSchema)` to create a new message.
  */
 export const ResolveReportRequestSchema: GenMessage<ResolveReportRequest> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_admin, 31);
+  messageDesc(file_raftchat_admin_v1_admin, 32);
 
 /**
  * @generated from message raftchat.admin.v1.ResolveReportResponse
@@ -985,7 +1057,7 @@ export type ResolveReportResponse = Message<"raftchat.admin.v1.ResolveReportResp
  * Use `create(ResolveReportResponseSchema)` to create a new message.
  */
 export const ResolveReportResponseSchema: GenMessage<ResolveReportResponse> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_admin, 32);
+  messageDesc(file_raftchat_admin_v1_admin, 33);
 
 /**
  * @generated from message raftchat.admin.v1.GetSettingsRequest
@@ -998,7 +1070,7 @@ export type GetSettingsRequest = Message<"raftchat.admin.v1.GetSettingsRequest">
  * Use `create(GetSettingsRequestSchema)` to create a new message.
  */
 export const GetSettingsRequestSchema: GenMessage<GetSettingsRequest> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_admin, 33);
+  messageDesc(file_raftchat_admin_v1_admin, 34);
 
 /**
  * @generated from message raftchat.admin.v1.GetSettingsResponse
@@ -1032,7 +1104,7 @@ export type GetSettingsResponse = Message<"raftchat.admin.v1.GetSettingsResponse
  * Use `create(GetSettingsResponseSchema)` to create a new message.
  */
 export const GetSettingsResponseSchema: GenMessage<GetSettingsResponse> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_admin, 34);
+  messageDesc(file_raftchat_admin_v1_admin, 35);
 
 /**
  * UpdateSettingsRequest has new values for the fields of raftchat.v1.Settings.
@@ -1141,7 +1213,7 @@ export type UpdateSettingsRequest = Message<"raftchat.admin.v1.UpdateSettingsReq
  * Use `create(UpdateSettingsRequestSchema)` to create a new message.
  */
 export const UpdateSettingsRequestSchema: GenMessage<UpdateSettingsRequest> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_admin, 35);
+  messageDesc(file_raftchat_admin_v1_admin, 36);
 
 /**
  * @generated from message raftchat.admin.v1.UpdateSettingsResponse
@@ -1167,7 +1239,7 @@ export type UpdateSettingsResponse = Message<"raftchat.admin.v1.UpdateSettingsRe
  * Use `create(UpdateSettingsResponseSchema)` to create a new message.
  */
 export const UpdateSettingsResponseSchema: GenMessage<UpdateSettingsResponse> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_admin, 36);
+  messageDesc(file_raftchat_admin_v1_admin, 37);
 
 /**
  * @generated from message raftchat.admin.v1.ListSinksRequest
@@ -1180,7 +1252,7 @@ export type ListSinksRequest = Message<"raftchat.admin.v1.ListSinksRequest"> & {
  * Use `create(ListSinksRequestSchema)` to create a new message.
  */
 export const ListSinksRequestSchema: GenMessage<ListSinksRequest> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_admin, 37);
+  messageDesc(file_raftchat_admin_v1_admin, 38);
 
 /**
  * @generated from message raftchat.admin.v1.ListSinksResponse
@@ -1199,7 +1271,7 @@ export type ListSinksResponse = Message<"raftchat.admin.v1.ListSinksResponse"> &
  * Use `create(ListSinksResponseSchema)` to create a new message.
  */
 export const ListSinksResponseSchema: GenMessage<ListSinksResponse> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_admin, 38);
+  messageDesc(file_raftchat_admin_v1_admin, 39);
 
 /**
  * AdminService manages the accounts, rooms, reports and settings of a cluster.
