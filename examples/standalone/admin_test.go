@@ -104,9 +104,9 @@ func TestAdmin(t *testing.T) {
 		t.Errorf("a revoked token: got %v", err)
 	}
 
-	a.want("delete-account echo", "keep its messages.*\nnothing was done")
+	a.want("delete-account echo", "keep its messages.*\nerror: nothing was done")
 	a.want("delete-account echo --erase --yes", "all its messages.*\ndone")
-	a.want("delete-account echo --yes", "error: .*no such user; admin list-accounts")
+	a.want("delete-account echo --erase --yes", "error: .*already deleted")
 	a.want("create-account echo --kind bot", "error: .*the name is taken.*admin release-name")
 	a.want("release-name Echo", "^done")
 	a.want("release-name echo", "error: .*no deleted account or room holds this name")
@@ -170,7 +170,7 @@ func (t *adminTest) checkRooms(alice, bot *client.Client) {
 
 	t.want("set-role #lobby echo", "wrong usage: .*ROLE is missing")
 	t.want("set-role #lobby echo membr", "did you mean member")
-	t.want("set-role #lob echo member", "no such room; admin list-rooms")
+	t.want("set-role #lob echo member", "no such room: #lob; admin list-rooms")
 	t.want("set-role #lobby echo banned", "^done")
 	t.want("set-role #lobby echo none", "^done")
 	t.want("list-members #lobby --role banned", "echo +banned")
@@ -188,7 +188,7 @@ func (t *adminTest) checkRooms(alice, bot *client.Client) {
 	t.want("list-reports", `:1 echo.*\n  > \S+:2 echo.*\n.*:3 echo`)
 
 	t.want("delete-messages "+message, "nothing was done")
-	t.want("delete-messages --erase "+message, "accounts are deleted.*\nnothing was done")
+	t.want("delete-messages --erase "+message, "accounts are deleted.*\nerror: nothing was done")
 	t.want("delete-messages lobby:1 --yes", "wrong usage: .*neither the ID")
 	t.want("delete-messages r1:1 r2:1 --yes", "wrong usage: .*several rooms")
 	report := t.want("list-reports --json", `^{"report":{"id":"(\d+)".*"message_deleted":false`)
@@ -219,7 +219,7 @@ func (t *adminTest) checkRooms(alice, bot *client.Client) {
 	private, err := alice.CreatePrivateRoom(t.Context(), "lobby")
 	t.must(private, err)
 	t.want("delete-room #lobby --yes", "error: 2 rooms")
-	t.want("set-role "+private.ID+" alice none", "deletes this private room.*\nnothing was done")
+	t.want("set-role "+private.ID+" alice none", "deletes this private room.*\nerror: nothing was done")
 	t.want("set-role "+private.ID+" alice none --yes", "\ndone")
 	t.want("delete-room #lobby", "nothing was done")
 	t.want("delete-room #lobby --yes", "\ndone")
@@ -228,19 +228,20 @@ func (t *adminTest) checkRooms(alice, bot *client.Client) {
 
 func (t *adminTest) checkSettings() {
 	t.want("update-settings", "wrong usage: .*no flag")
-	t.want("update-settings --retention 30", "wrong usage: .*such as 15m")
+	t.want("update-settings --retention 30", "wrong usage: .*such as 180d")
+	t.want("update-settings --edit-window 30", "wrong usage: .*such as 15m")
 	t.want("update-settings --retention 30d", "nothing was done")
 	t.want("get-settings", "retention +no limit")
 	t.want("update-settings --retention 30d --yes", "retention +30d")
 	t.want("update-settings --retention 29d", "nothing was done")
 	t.want("update-settings --retention 31d", "retention +31d")
 	t.want("update-settings --longer-retention-allowed", "longer-retention-allowed +true")
-	t.want("update-settings --longer-retention-allowed=false", "older than 31d from all rooms.*\nnothing was done")
+	t.want("update-settings --longer-retention-allowed=false", "older than 31d from all rooms.*\nerror: nothing was done")
 	t.want("update-settings --retention 0", "retention +no limit")
 
 	t.want("update-settings --backup-window 30d", "backup-window +30d")
-	t.want("update-settings --backup-window 1m", "from 30d to 1m0s, and delete .*\nnothing was done")
-	t.want("update-settings --backup-window 0", "delete the whole backup.*\nnothing was done")
+	t.want("update-settings --backup-window 1min", "from 30d to 1m0s, and delete .*\nerror: nothing was done")
+	t.want("update-settings --backup-window 0", "delete the whole backup.*\nerror: nothing was done")
 	for range 2 { // the second call would delete a backup that the cluster has only found
 		t.want("update-settings --backup-window 0 --yes", "backup-window +no continuous backup")
 	}

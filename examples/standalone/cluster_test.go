@@ -145,14 +145,14 @@ func TestTools_Cluster(t *testing.T) {
 		{"members --json", `"id":"two","address":"` + c.addrs[1] + `"`, ""},
 		{"transfer two", "two is the leader", ""},
 		{"transfer four", "", "the members command shows which voters respond"},
-		{"raise-level 99", "nothing was done; add --yes", ""},
+		{"raise-level 99", "", "not all servers are known to support feature level 99"},
 		{"raise-level 99 --yes", "", "the call needs feature level 99, and"},
 		{"raise-level next", "", "the status command shows the pending level"},
 		{"keep three", "three stays in the cluster", ""},
 		{"keep nobody", "", "the servers are four, one, three, two"},
 		{"remove nobody", "", "the servers are four, one, three, two"},
-		{"remove one", "four becomes a voter; then the cluster tolerates 1 further failure", ""},
-		{"change one two three", "nothing was done; add --yes", ""},
+		{"remove one", "four becomes a voter; then the cluster tolerates 1 further failure", cli.ErrNotConfirmed.Error()},
+		{"change one two three", "four is removed", cli.ErrNotConfirmed.Error()},
 		{"change one two five", "", "five has not joined the cluster; start it with --join"},
 		{"change one two three four", "no other servers", ""},
 		{"backup --to " + strconv.Quote(filepath.Join(dir, "backup")), "contains cluster", ""},
@@ -262,18 +262,18 @@ func TestTools_Cluster(t *testing.T) {
 	one := filepath.Join(dir, "one")
 	recover := []string{"recover", "--data-dir", one}
 	code, out = runProgram(t, append(recover, "--json")...)
-	if code != 0 || !strings.Contains(out, `"removed":["t`) || !strings.Contains(out, `"unreachable":[]`) {
+	if code != cli.ExitNotConfirmed || !strings.Contains(out, `"removed":["t`) || !strings.Contains(out, `"unreachable":[]`) {
 		t.Errorf("recover --json: exit %d\n%s", code, out)
 	}
 	code, out = runProgram(t, recover...)
-	if code != 0 || !strings.Contains(out, "voter two at "+c.addrs[1]+" does not run\n") || !strings.Contains(out, "--lost t") {
+	if code != cli.ExitNotConfirmed || !strings.Contains(out, "voter two at "+c.addrs[1]+" does not run\n") || !strings.Contains(out, "--lost t") {
 		t.Errorf("recover: exit %d\n%s", code, out)
 	}
 
 	// The bucket shows that the servers only seem lost.
 	inUse := newRenewedBucket(t)
 	code, out = runProgram(t, append(recover, "--bucket", inUse)...)
-	if code != 0 || !strings.Contains(out, " --bucket ") {
+	if code != cli.ExitNotConfirmed || !strings.Contains(out, " --bucket ") {
 		t.Errorf("the plan with a bucket: exit %d\n%s", code, out)
 	}
 	code, out = runProgram(t, append(recover, "--bucket", inUse, "--yes")...)

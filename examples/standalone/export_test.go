@@ -60,7 +60,7 @@ func TestExport(t *testing.T) {
 	source.want("export "+path("none.jsonl")+" --key-prefix acne:", "^warning: the flags select no room")
 
 	source.want(part+" --json --key-prefix acme: --user-list "+write("users", "\ufeffada\r\n\r\nnobody\r\n"),
-		`"users":2,"rooms":2,"messages":4,"files":1,"omitted_reactions":0,"lost_files":\[\],"shared_rooms":\[\],"outsiders":\[\],"extra_rooms":\[\],"file":".*acme.jsonl","directory":".*acme.files"`)
+		`"users":2,"rooms":2,"messages":4,"files":1,"omitted_reactions":0,"lost_files":\[\],"shared_rooms":\[\],"outsiders":\[\],"extra_rooms":\[\],"unknown_users":\["nobody"\],"file":".*acme.jsonl","directory":".*acme.files"`)
 	target.want("import "+path("acme.jsonl"), "messages imported.* 0 with errors; rooms: 2, files: 1")
 
 	corruptFile(t, filepath.Join(source.dir, "bucket"), "the plan")

@@ -139,7 +139,7 @@ func (f *flags) addNodeFlags(s *pflag.FlagSet) {
 	s.Func("backup-window", "back up to the bucket each second, for point-in-time recovery within this "+
 		"`time`, such as 7d; deleted messages stay there up to twice as long; only the first value, "+
 		"which admin update-settings changes", func(text string) (err error) {
-		f.backupWindow, err = config.ParseDuration(text)
+		f.backupWindow, err = config.ParseRetention(text)
 		return err
 	})
 	s.BoolVar(&f.restore, "restore", false, "if all nodes have empty data directories, continue from the backup in "+

@@ -118,7 +118,7 @@ func (p printer) printError(err error) {
 
 // errorReason returns the reason code of an error for JSON output.
 func errorReason(err error) string {
-	if errors.As(err, new(config.UsageError)) {
+	if errors.As(err, new(config.UsageError)) || errors.Is(err, ErrNotConfirmed) {
 		return "USAGE"
 	}
 	if errors.Is(err, errNotConnected) {

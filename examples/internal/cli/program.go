@@ -21,6 +21,10 @@ const (
 	// unreachable, or if the user has interrupted the command.
 	exitFailed = 1
 
+	// ExitNotConfirmed is the exit code if a command has done nothing, because it
+	// needs --yes.
+	ExitNotConfirmed = 3
+
 	// ExitUsage is the exit code after wrong usage, EX_USAGE of sysexits.h. It
 	// is not 2, because the Go runtime ends with 2 after a crash, and a service
 	// manager must restart the program after each crash.
@@ -30,6 +34,10 @@ const (
 // ErrReported is the error of a command whose output already describes the
 // problem. The program fails, and prints nothing more.
 var ErrReported = errors.New("the command has reported a problem")
+
+// ErrNotConfirmed stops a command that cannot be undone, after it has shown what
+// it would do.
+var ErrNotConfirmed = errors.New("nothing was done; add --yes to confirm")
 
 func init() {
 	cobra.EnableCommandSorting = false // the help begins with the common commands
@@ -124,8 +132,13 @@ func ExitCode(ctx context.Context, program string, err error, errOut io.Writer) 
 		}
 		_, _ = fmt.Fprintf(errOut, "%s: %s\n", program, strings.Join(lines, "\n"))
 	}
-	if errors.As(err, new(config.UsageError)) {
+
+	switch {
+	case errors.Is(err, ErrNotConfirmed):
+		return ExitNotConfirmed
+	case errors.As(err, new(config.UsageError)):
 		return ExitUsage
+	default:
+		return exitFailed
 	}
-	return exitFailed
 }

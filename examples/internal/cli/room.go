@@ -130,8 +130,8 @@ func deleteRoom(ctx context.Context, s *session, in arguments) error {
 		return err
 	}
 	if !in.flag {
-		return usagef("this deletes %s with all messages for everybody, and cannot be undone; "+
-			"add --yes to confirm it", s.out.placeName(r))
+		return fmt.Errorf("this deletes %s with all messages for everybody, and cannot be undone; %w",
+			s.out.placeName(r), ErrNotConfirmed)
 	}
 
 	if err := s.client.DeleteRoom(ctx, r.ID); err != nil {

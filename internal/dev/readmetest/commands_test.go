@@ -22,6 +22,9 @@ import (
 // password is that of alice.
 const password = "correct-horse"
 
+// exitNotConfirmed is the exit code of a command that only shows its plan.
+const exitNotConfirmed = 3
+
 // notRun are the commands that this test leaves to others.
 var notRun = map[string]string{
 	"go run ./examples/standalone":   "TestDemo",
@@ -166,8 +169,9 @@ func (s *shell) operate(line string) {
 		}
 		s.run(line)
 	case strings.Contains(line, "recover"):
-		plan, err := s.command(line).CombinedOutput()
-		if err != nil {
+		c := s.command(line)
+		plan, err := c.CombinedOutput()
+		if c.ProcessState.ExitCode() != exitNotConfirmed {
 			s.t.Fatalf("%s: %v\n%s", line, err, plan)
 		}
 		_, next, _ := strings.Cut(string(plan), " --lost ")
@@ -177,9 +181,16 @@ func (s *shell) operate(line string) {
 		s.startNode("./standalone --id solo --port 9003 --data-dir solo/data --bucket shared/bucket --backup-window 7d")()
 		fallthrough
 	default:
+		want := 0
+		if strings.HasPrefix(line, "./standalone remove ") && !strings.Contains(line, "--yes") {
+			want = exitNotConfirmed
+		}
+
 		// Servers that have just joined are not ready for each change.
 		for start := time.Now(); time.Since(start) < time.Minute; time.Sleep(100 * time.Millisecond) {
-			if s.command(line).Run() == nil {
+			c := s.command(line)
+			_ = c.Run() // ProcessState has the result
+			if c.ProcessState.ExitCode() == want {
 				return
 			}
 		}

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"strconv"
+	"strings"
 
 	"example.com/chat/examples/internal/cli"
 	"example.com/chat/examples/internal/config"
@@ -19,6 +21,7 @@ func listAccounts(ctx context.Context, c *call) error {
 	accounts, err := listAll(ctx, c.cluster.ListAccounts, req, &req.PageToken,
 		(*adminpb.ListAccountsResponse).GetAccounts)
 	if err == nil {
+		c.noteIfNone(len(accounts), "account")
 		printAccounts(c, accounts...)
 	}
 	return err
@@ -91,6 +94,10 @@ func updateAccount(ctx context.Context, c *call) error {
 	if err != nil {
 		return err
 	}
+	old, err := searchAccount(ctx, c, c.arguments[0], false)
+	if err != nil {
+		return err
+	}
 
 	resp, err := c.cluster.UpdateAccount(ctx, &adminpb.UpdateAccountRequest{
 		User:           c.arguments[0],
@@ -102,10 +109,20 @@ func updateAccount(ctx context.Context, c *call) error {
 		QuotaBytes:     c.settings.QuotaBytes,
 		FileQuotaBytes: c.settings.FileQuotaBytes,
 	})
-	if err == nil {
-		printAccounts(c, resp.Account)
+	if err != nil {
+		return err
 	}
-	return err
+
+	printAccounts(c, resp.Account)
+	if resp.Created {
+		// As for a deletion, the lockout stays, because the ID may be right.
+		return fmt.Errorf("%q had no account, so it has got a disabled one; if the ID is wrong, disable the right one%s",
+			c.arguments[0], old.suggestion())
+	}
+	if !c.password && !c.endSessions {
+		c.noteIfEqual(old.account, resp.Account)
+	}
+	return nil
 }
 
 // readPassword reads the new password from the terminal or the input. Without
@@ -134,23 +151,71 @@ func createToken(ctx context.Context, c *call) error {
 }
 
 func deleteAccount(ctx context.Context, c *call) error {
-	messages := "keep its messages"
-	if c.erase {
-		messages = "all its messages and reactions"
-	}
-	if err := c.confirm(fmt.Sprintf("delete the account %s, and %s", c.arguments[0], messages)); err != nil {
+	found, err := searchAccount(ctx, c, c.arguments[0], true)
+	if err != nil {
 		return err
 	}
-	req := &adminpb.DeleteAccountRequest{User: c.arguments[0], Erase: c.erase}
-	return c.printDone(c.cluster.DeleteAccount(ctx, req))
+
+	heldRoom := found.preview.GetHeldRoomId()
+	if c.erase {
+		heldRoom = found.preview.GetErasureHeldRoomId()
+	}
+	if heldRoom != "" {
+		return explainHeldAccount(ctx, c, heldRoom)
+	}
+
+	isErasable := found.preview.GetErasable()
+	isDeleted := isErasable || found.preview.GetDeleted()
+	switch {
+	case found.account != nil && c.erase:
+		err = c.confirm("delete the account " + describeAccount(found.account) + ", and all its messages and reactions")
+	case found.account != nil:
+		err = c.confirm("delete the account " + describeAccount(found.account) + ", and keep its messages")
+	case isErasable && c.erase:
+		err = c.confirm("erase all messages and reactions of the deleted account " + found.name)
+	case isDeleted && !c.erase:
+		return c.printDone(nil, found.name+" was already deleted")
+	case isDeleted:
+		// An account that was deleted below feature level 3 looks like an erased one.
+		return fmt.Errorf("%q was already deleted, and this name leads to no further messages; "+
+			"if you still see some, erase them with admin delete-messages --erase", found.name)
+	case !c.yes: // with --yes, the cluster locks a user of the application out all the same
+		return fmt.Errorf("%w: %q%s", client.ErrNoSuchUser, found.name, found.suggestion())
+	}
+	if err != nil {
+		return err
+	}
+
+	_, err = c.cluster.DeleteAccount(ctx, &adminpb.DeleteAccountRequest{User: found.name, Erase: c.erase})
+	return c.printDone(err)
+}
+
+func explainHeldAccount(ctx context.Context, c *call, roomID string) error {
+	room, err := findRoom(ctx, c, roomID)
+	if err != nil {
+		return err
+	}
+	return fmt.Errorf("%w: %q is in the record of %s; disable the account with admin update-account --disabled, "+
+		"or end the hold with admin set-record-keeping", client.ErrLegalHold, c.arguments[0], describeRoomAndSize(room))
+}
+
+// describeAccount returns what tells an account from one with a similar name.
+func describeAccount(m *adminpb.ManagedAccount) string {
+	details := []string{formatEnum(m.Account.Kind)}
+	if m.Account.DisplayName != "" {
+		details = append(details, strconv.Quote(m.Account.DisplayName))
+	}
+	details = append(details, cli.FormatSize(m.StoredBytes+m.FileBytes)+" stored",
+		"last login "+formatTimestamp(m.Account.LoginTime))
+	return m.Account.Name + " (" + strings.Join(details, ", ") + ")"
 }
 
 func releaseName(ctx context.Context, c *call) error {
-	err := c.printDone(c.cluster.ReleaseName(ctx, &adminpb.ReleaseNameRequest{Name: c.arguments[0]}))
+	_, err := c.cluster.ReleaseName(ctx, &adminpb.ReleaseNameRequest{Name: c.arguments[0]})
 	if errors.Is(err, client.ErrNoSuchUser) {
 		// The usual advice would be to list the accounts, which shows no
 		// deleted one.
 		return errors.New("no deleted account or room holds this name; check its spelling")
 	}
-	return err
+	return c.printDone(err)
 }

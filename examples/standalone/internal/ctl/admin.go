@@ -31,14 +31,15 @@ import (
 const adminHelp = `Manage accounts, rooms, reports and settings.
 
 ROOM is an ID such as r482913057716, a name such as '#lobby', or a key such as
-key=order:4711. MESSAGE is a room and a number, such as '#lobby:5'. PATTERN is a
-part of a name or display name, in which * matches any text.
+key=order:4711. MESSAGE is a room and a number, such as '#lobby:5'. That is also
+the name of its thread, whose first reply is '#lobby:5:1'. PATTERN is a part of
+a name or display name, in which * matches any text.
 ROLE is banned, none, reader, member, moderator or owner.
 
 ` + connectionHelp
 
-// adminCommands contains the commands of admin by their group in the help. Each
-// has the name of its method in raftchat.admin.v1.
+// adminCommands contains the commands of admin by their group in the help. Most
+// have the name of their method in raftchat.admin.v1.
 var adminCommands = []struct {
 	group string
 	tools []tool
@@ -52,7 +53,7 @@ var adminCommands = []struct {
 	{"delete-account", "NAME [--erase] [--yes]", "Delete an account", deleteAccount},
 	{"release-name", "NAME", "Free the former name of an account or room early", releaseName},
 }}, {"Rooms and messages", []tool{
-	{"list-rooms", "[PATTERN] [--user]", "List all rooms, or the rooms of a user", listRooms},
+	{"list-rooms", "[PATTERN] [--user] [--on-hold]", "List all rooms, those of a user, or those on hold", listRooms},
 	{"list-members", "ROOM [--role]", "List the members of a room", listRoomMembers},
 	{"set-role", "ROOM NAME ROLE [--yes]", "Add, remove or ban a member, or change the role", setRole},
 	{"end-ban", "ROOM NAME", "Let a banned user join a room again", endBan},
@@ -62,10 +63,11 @@ var adminCommands = []struct {
 		"Create or update the room with a key, and add members", ensureRoom},
 	{"remove-members", "ROOM NAME... [--yes]", "Remove members of a room", removeMembers},
 	{"post", "ROOM TEXT [--sender] [--type] [--data]", "Send a message to any room", post},
-	{"read-messages", "ROOM", "Show the last 100 messages of any room", readMessages},
+	{"read-messages", "ROOM [--limit]", "Show the last messages of any room or thread", readMessages},
 	{"set-record-keeping", "ROOM [--keep-versions] [--legal-hold] [--yes]",
 		"Keep earlier versions, or set a legal hold", setRecordKeeping},
 	{"read-versions", "MESSAGE", "Show what edits and a deletion have replaced", readVersions},
+	{"download-files", "MESSAGE [DIR]", "Save the files of a message and of its versions", downloadFiles},
 }}, {"Reports", []tool{
 	{"list-reports", "[--resolved]", "List the open reports of the last 30 days", listReports},
 	{"download-report", "REPORT [DIR]", "Save the files of a reported message", downloadReport},
@@ -113,6 +115,8 @@ type adminFlags struct {
 	user, label, resolution                string
 	displayName, data, sender, messageType string
 	unread                                 uint64
+	limit                                  uint
+	onHold                                 bool
 	password, endSessions, erase, resolved bool
 	operator, disabled                     *bool
 	keepVersions, legalHold                *bool
@@ -131,9 +135,10 @@ func (f *adminFlags) addTo(s *pflag.FlagSet) {
 			return nil
 		})
 	}
-	addLimit := func(p **durationpb.Duration, name, usage string) {
-		s.Func(name, usage+", such as 15m, 24h or 30d; 0 for no limit", func(text string) (err error) {
-			*p, err = parseTimeLimit(text)
+	addTime := func(p **durationpb.Duration, parse func(string) (time.Duration, error), name, usage string) {
+		s.Func(name, usage, func(text string) error {
+			d, err := parse(text)
+			*p = durationpb.New(d)
 			return err
 		})
 	}
@@ -154,6 +159,8 @@ func (f *adminFlags) addTo(s *pflag.FlagSet) {
 	s.StringVar(&f.sender, "sender", "", "the `name` of the sender; without it, the message has none")
 	s.StringVar(&f.messageType, "type", "", "the `type` by which clients show the data, such as order")
 	s.Uint64Var(&f.unread, "unread", 0, "the `number` of messages that are unread for the added members")
+	s.UintVar(&f.limit, "limit", 100, "the `number` of messages; 0 for all")
+	s.BoolVar(&f.onHold, "on-hold", false, "list only the rooms on a legal hold")
 	s.BoolVar(&f.password, "password", false, "ask for a new password, or read it from the standard input")
 	s.BoolVar(&f.endSessions, "end-sessions", false,
 		"end all sessions of the account, which revokes the tokens of a bot")
@@ -182,15 +189,15 @@ func (f *adminFlags) addTo(s *pflag.FlagSet) {
 	addSize(&f.settings.GuestFileQuotaBytes, "guest-file-quota", "the `size` of all files of a guest; 0 for no limit")
 	addSize(&f.settings.MaxFileBytes, "max-file-size", "the `size` of the largest file, at most 5GiB")
 
-	addLimit(&f.settings.EditWindow, "edit-window", "the `time` in which authors can edit their messages")
-	addLimit(&f.settings.DeleteWindow, "delete-window", "the `time` in which authors can delete their messages")
-	addLimit(&f.settings.Retention, "retention", "the `time` after which messages are removed")
-	s.Func("backup-window", "the `time` that a restore from the continuous backup can go back, such as 7d; "+
-		"0 deletes the backup", func(text string) error {
-		d, err := config.ParseDuration(text)
-		f.settings.BackupWindow = durationpb.New(d)
-		return err
-	})
+	const windowValues = ", such as 15m, 24h or 30d; 0 for no limit"
+	addTime(&f.settings.EditWindow, config.ParseDuration, "edit-window",
+		"the `time` in which authors can edit their messages"+windowValues)
+	addTime(&f.settings.DeleteWindow, config.ParseDuration, "delete-window",
+		"the `time` in which authors can delete their messages"+windowValues)
+	addTime(&f.settings.Retention, config.ParseRetention, "retention",
+		"the `time` after which messages are removed, such as 365d, 24h or 15min; 0 for no limit")
+	addTime(&f.settings.BackupWindow, config.ParseRetention, "backup-window",
+		"the `time` that a restore from the continuous backup can go back, such as 7d; 0 deletes the backup")
 	addSwitch(&f.settings.LongerRetentionAllowed, "longer-retention-allowed",
 		"let the owners of rooms keep messages longer than the retention")
 }
@@ -201,7 +208,7 @@ var adminAdvice = map[error]string{
 	client.ErrNameTaken:      "use admin update-account, or admin release-name if the account was deleted",
 	client.ErrNoSuchRoom:     "admin list-rooms shows the names and IDs",
 	client.ErrDirectRoom:     "admin delete-messages deletes messages there, and admin delete-room the room",
-	client.ErrNoSuchMessage:  "nothing was deleted; admin list-reports shows the IDs of reported messages",
+	client.ErrNoSuchMessage:  "admin read-messages and admin list-reports show the IDs",
 	admin.ErrNoSuchReport:    "admin list-reports shows the IDs",
 	client.ErrUpgradeNeeded:  "run all nodes with the new version",
 	client.ErrUnknownOutcome: "check the result before you retry",
@@ -239,8 +246,8 @@ func (t tool) runWithTable(ctx context.Context, c *call) error {
 func (c *call) pattern() string { return strings.Join(c.arguments, "") }
 
 // printRow prints the cells as a line of a table. With --json, it prints the
-// object instead, or nothing if the object is nil. The cells may contain text
-// of users, so printRow removes control characters from them.
+// object instead. It prints nothing if what it needs is missing. The cells may
+// contain text of users, so printRow removes control characters from them.
 func (c *call) printRow(object any, cells ...string) {
 	if m, ok := object.(proto.Message); ok {
 		// A message that was decoded can always be encoded.
@@ -250,28 +257,52 @@ func (c *call) printRow(object any, cells ...string) {
 	for i := range cells {
 		cells[i] = cli.Sanitize(cells[i])
 	}
-	if object != nil || !c.connection.JSON {
+
+	hasText := len(cells) > 0 && !c.connection.JSON
+	if hasText || (object != nil && c.connection.JSON) {
 		_ = c.print(object, "%s", strings.Join(cells, "\t")) // cannot fail in memory
 	}
 }
 
-// confirm prints a step that cannot be undone, and returns errNotConfirmed
-// without --yes.
+// confirm prints a step that cannot be undone, and returns
+// [cli.ErrNotConfirmed] without --yes.
 func (c *call) confirm(step string) error {
 	c.printRow(map[string]any{"text": step}, step+"; this cannot be undone")
 	if !c.yes {
-		return errNotConfirmed
+		return cli.ErrNotConfirmed
 	}
 	return nil
 }
 
-// printDone prints the success of a call whose response is empty, or returns
-// its error.
-func (c *call) printDone(_ proto.Message, err error) error {
-	if err == nil {
-		c.printRow(map[string]any{"done": true}, "done")
+// printDone prints the success of a call whose response is empty, or returns its
+// error. Notes name the parts of the work that were done before, or did not apply.
+func (c *call) printDone(err error, notes ...string) error {
+	if err != nil {
+		return err
 	}
-	return err
+
+	object := map[string]any{"done": true}
+	if len(notes) > 0 {
+		object["notes"] = notes
+	}
+	c.printRow(object, strings.Join(append([]string{"done"}, notes...), "; "))
+	return nil
+}
+
+const noChange = "nothing has changed, because these values were already set"
+
+// noteIfEqual says so if a change has left its target as it was.
+func (c *call) noteIfEqual(before, after proto.Message) {
+	if proto.Equal(before, after) {
+		c.note(noChange)
+	}
+}
+
+// noteIfNone names the pattern of a list without results.
+func (c *call) noteIfNone(results int, noun string) {
+	if results == 0 && c.pattern() != "" {
+		c.note("no %s matches %q", noun, c.pattern())
+	}
 }
 
 // listAll returns the items of all pages of a list. token points to the page
@@ -313,6 +344,14 @@ func parseEnum[E fmt.Stringer](word string, allowed ...E) (none E, err error) {
 		return none, fmt.Errorf("want one of %s (did you mean %s?)", strings.Join(names, ", "), near)
 	}
 	return none, fmt.Errorf("want one of %s", strings.Join(names, ", "))
+}
+
+// formatCount returns a number with the singular or the plural of its noun.
+func formatCount(n uint64, singular, plural string) string {
+	if n == 1 {
+		return "1 " + singular
+	}
+	return fmt.Sprint(n, " ", plural)
 }
 
 // formatTimestamp returns a time in the local time zone, or "never" for nil.

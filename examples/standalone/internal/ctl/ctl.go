@@ -3,8 +3,9 @@
 // and the tools for backups and stopped nodes use package fsm/offline.
 //
 // Each tool prints text for people or, with --json, one object per line. Its
-// errors end with the next step of the operator. The guide for these tools is
-// examples/docs/howto/troubleshoot.md.
+// errors end with the next step of the operator. A tool succeeds only if the
+// work that it was asked for is done, by this call or by an earlier one. The
+// guide for these tools is examples/docs/howto/troubleshoot.md.
 package ctl
 
 import (
@@ -27,10 +28,6 @@ import (
 	"example.com/chat/rpc/admin"
 	"example.com/chat/rpc/client"
 )
-
-// errNotConfirmed stops a tool without --yes after it has printed its steps.
-// The tool then counts as successful.
-var errNotConfirmed = errors.New("not confirmed")
 
 // tool is a subcommand for operators.
 type tool struct {
@@ -165,8 +162,9 @@ func (c *call) execute(ctx context.Context) (err error) {
 		err = c.run(ctx, c)
 	}
 	switch {
-	case errors.Is(err, errNotConfirmed):
-		return c.print(map[string]any{"done": false}, "nothing was done; add --yes to execute the steps")
+	case errors.Is(err, cli.ErrReported):
+	case errors.Is(err, cli.ErrNotConfirmed):
+		c.printRow(map[string]any{"done": false})
 	case errors.Is(err, client.ErrNoLeader):
 		// The original error would repeat the same response for each node.
 		return fmt.Errorf("%w; the status command shows the next step", client.ErrNoLeader)
@@ -200,6 +198,13 @@ func (c *call) print(object any, format string, args ...any) error {
 	}
 	_, err := fmt.Fprintf(c.out, "%s\n", text)
 	return err
+}
+
+// note tells the operator something about a result. It uses the standard error,
+// because scripts read the result.
+func (c *call) note(format string, args ...any) {
+	c.progress.clear()
+	_, _ = fmt.Fprintln(c.progress.log, cli.Sanitize(fmt.Sprintf(format, args...))) // there is no other place
 }
 
 // command returns a command line for the operator to copy. It runs another tool

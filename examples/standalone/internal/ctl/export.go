@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"example.com/chat/examples/internal/cli"
 	"example.com/chat/examples/internal/config"
 	"example.com/chat/fsm/offline"
 	"example.com/chat/internal/base/textinput"
@@ -106,11 +107,12 @@ func (c *call) printExport(name string, s exporter.Summary, start time.Time) err
 	printAll(&text, "extra rooms, which only these users use", s.ExtraRooms)
 	printAll(&text, "shared rooms, which are not exported", s.SharedRooms)
 	printAll(&text, "some outsiders in these rooms", s.Outsiders[:min(len(s.Outsiders), maxShownLines)])
+	printAll(&text, "warning: these users have no account", s.UnknownUsers)
 	if s.Rooms == 0 && c.keyPrefix+c.userList != "" {
 		text.WriteString("warning: the flags select no room; admin list-rooms shows the rooms with their keys\n")
 	}
 
-	for _, list := range []*[]string{&s.LostFiles, &s.SharedRooms, &s.Outsiders, &s.ExtraRooms} {
+	for _, list := range []*[]string{&s.LostFiles, &s.SharedRooms, &s.Outsiders, &s.ExtraRooms, &s.UnknownUsers} {
 		*list = append([]string{}, *list...) // JSON has a list in any case
 	}
 	object := struct {
@@ -125,6 +127,6 @@ func (c *call) printExport(name string, s exporter.Summary, start time.Time) err
 // printAll adds a line with a list, unless that is empty.
 func printAll(text *strings.Builder, label string, list []string) {
 	if len(list) > 0 {
-		fmt.Fprintf(text, "%s: %s\n", label, strings.Join(list, " "))
+		fmt.Fprintf(text, "%s: %s\n", label, cli.Sanitize(strings.Join(list, " ")))
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"strconv"
 	"strings"
 	"time"
 
@@ -17,40 +16,48 @@ func setRecordKeeping(ctx context.Context, c *call) error {
 		return config.UsageErrorf("nothing to change; add --keep-versions or --legal-hold")
 	}
 
-	room, err := findRoomID(ctx, c, c.arguments[0])
-	if err == nil && c.legalHold != nil && !*c.legalHold {
-		err = c.confirm("end the legal hold of " + c.arguments[0] + ", and remove its expired messages")
-	}
+	old, err := findRoom(ctx, c, c.arguments[0])
 	if err != nil {
 		return err
 	}
 
-	req := &adminpb.SetRecordKeepingRequest{RoomId: room, KeepVersions: c.keepVersions, LegalHold: c.legalHold}
+	req := &adminpb.SetRecordKeepingRequest{RoomId: old.Id, KeepVersions: c.keepVersions, LegalHold: c.legalHold}
+	switch endsHold := c.legalHold != nil && !*c.legalHold; {
+	case endsHold && old.LegalHold:
+		if err := c.confirm("end the legal hold of " + describeRoomAndSize(old) + ", and remove its expired messages"); err != nil {
+			return err
+		}
+	case endsHold && !c.yes:
+		req.LegalHold = nil // a hold that begins right now must not end without a confirmation
+	}
+
 	resp, err := c.cluster.SetRecordKeeping(ctx, req)
 	if err != nil {
 		return err
 	}
 
 	r := resp.Room
+	if r.KeepsVersions == old.KeepsVersions && r.LegalHold == old.LegalHold {
+		c.note(noChange)
+	}
 	c.printRow(nil, "ID", "KEEPS VERSIONS", "LEGAL HOLD")
 	c.printRow(r, r.Id, fmt.Sprint(r.KeepsVersions), fmt.Sprint(r.LegalHold))
 	return nil
 }
 
 func readVersions(ctx context.Context, c *call) error {
-	place, seq, err := parseMessageID(c.arguments[0])
+	m, err := findMessage(ctx, c, c.arguments[0])
 	if err != nil {
 		return err
 	}
-	room, err := findRoomID(ctx, c, place)
-	if err != nil {
-		return err
-	}
-	versions, err := c.cluster.Versions(ctx, room, seq)
+	versions, err := c.cluster.Versions(ctx, m.RoomID, m.Seq)
 	if err != nil {
 		return err
 	}
 
+	if len(versions) == 0 {
+		c.note("the message has not changed while its room kept versions")
+	}
 	c.printRow(nil, "TIME", "CHANGE", "BY", "FILES", "FORMER TEXT")
 	for _, v := range versions {
 		change := "edit"
@@ -75,19 +82,28 @@ func readVersions(ctx context.Context, c *call) error {
 			"text":           v.Text,
 			"data":           v.Data,
 			"files":          files,
+			"attachments":    attachmentObjects(v.Attachments),
 		}
 		c.printRow(object, v.ReplaceTime.Local().Format(time.DateTime), change, editor, fmt.Sprint(len(files)),
-			strings.Join(strings.Fields(v.Text), " "))
+			describeContent(v.Text, v.Attachments))
 	}
 	return nil
 }
 
-// parseMessageID splits an argument MESSAGE into a ROOM and a number.
-func parseMessageID(id string) (room string, seq uint64, err error) {
-	i := strings.LastIndexByte(id, ':')
-	seq, err = strconv.ParseUint(id[i+1:], 10, 64)
-	if err != nil || i < 1 {
-		return "", 0, config.UsageErrorf("%q is not the ID of a message, such as r482913057716:5 or '#lobby:5'", id)
+// downloadFiles saves the present and the former files of a message.
+func downloadFiles(ctx context.Context, c *call) error {
+	m, err := findMessage(ctx, c, c.arguments[0])
+	if err != nil {
+		return err
 	}
-	return id[:i], seq, nil
+	versions, err := c.cluster.Versions(ctx, m.RoomID, m.Seq)
+	if err != nil {
+		return err
+	}
+
+	attachments := m.Attachments
+	for _, v := range versions {
+		attachments = append(attachments, v.Attachments...)
+	}
+	return saveFiles(ctx, c, "the message", attachments)
 }

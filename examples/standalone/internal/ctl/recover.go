@@ -30,7 +30,8 @@ func recoverNode(ctx context.Context, c *call) error {
 	switch {
 	case len(lost) > 0:
 	case !c.yes:
-		return printRecoveryPlan(c, plan)
+		// The plan names the command that confirms it.
+		return cmp.Or(printRecoveryPlan(c, plan), errors.Join(cli.ErrReported, cli.ErrNotConfirmed))
 	case len(plan.Corruption) > 0:
 		return cmp.Or(printRecoveryPlan(c, plan), cli.ErrReported)
 	default:

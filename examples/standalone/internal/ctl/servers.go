@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"example.com/chat/examples/internal/cli"
 	"example.com/chat/membership/cluster"
 	"example.com/chat/rpc/admin"
 	"example.com/chat/rpc/client"
@@ -78,7 +79,7 @@ func (c *call) remove(ctx context.Context, ids []string) error {
 		}
 	}
 	if !c.yes {
-		return errNotConfirmed
+		return cli.ErrNotConfirmed
 	}
 
 	removed := make(chan error, 1)

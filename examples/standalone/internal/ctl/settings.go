@@ -45,10 +45,13 @@ func updateSettings(ctx context.Context, c *call) error {
 	}
 
 	resp, err := c.cluster.UpdateSettings(ctx, &c.settings)
-	if err == nil {
-		printSettings(c, resp.Settings, resp.BackupWindow)
+	if err != nil {
+		return err
 	}
-	return err
+
+	c.noteIfEqual(&adminpb.UpdateSettingsResponse{Settings: old.Settings, BackupWindow: old.BackupWindow}, resp)
+	printSettings(c, resp.Settings, resp.BackupWindow)
+	return nil
 }
 
 // confirmRetention requires --yes if the retention time becomes shorter, or
@@ -138,14 +141,6 @@ func formatQuota(bytes int64) string {
 		return "no limit"
 	}
 	return cli.FormatSize(bytes)
-}
-
-func parseTimeLimit(text string) (*durationpb.Duration, error) {
-	d, err := config.ParseDuration(text)
-	if err != nil {
-		return nil, fmt.Errorf("%w, or 0 for no limit", err)
-	}
-	return durationpb.New(d), nil
 }
 
 func formatTimeLimit(limit *durationpb.Duration) string {

@@ -1,0 +1,167 @@
+package ctl
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"example.com/chat/examples/internal/config"
+	"example.com/chat/rpc/adminpb"
+	"example.com/chat/rpc/chatpb"
+)
+
+// deletedUser replaces the name of a user whose account is deleted.
+const deletedUser = "(deleted user)"
+
+const (
+	roleOfNoAccount = chatpb.MemberRole_MEMBER_ROLE_UNSPECIFIED
+	roleBanned      = chatpb.MemberRole_MEMBER_ROLE_BANNED
+	roleNone        = chatpb.MemberRole_MEMBER_ROLE_NONE
+	roleReader      = chatpb.MemberRole_MEMBER_ROLE_READER // the lowest role of a member
+)
+
+func listRoomMembers(ctx context.Context, c *call) error {
+	room, err := findRoomID(ctx, c, c.arguments[0])
+	if err != nil {
+		return err
+	}
+	req := &adminpb.ListMembersRequest{RoomId: room, Role: c.role}
+	members, err := listAll(ctx, c.cluster.ListMembers, req, &req.PageToken, (*adminpb.ListMembersResponse).GetMembers)
+	if err != nil {
+		return err
+	}
+
+	c.printRow(nil, "NAME", "ROLE")
+	for _, m := range members {
+		c.printRow(m, cmp.Or(m.Name, deletedUser), formatEnum(m.Role))
+	}
+	return nil
+}
+
+func setRole(ctx context.Context, c *call) error {
+	user := c.arguments[1]
+	role, err := parseRole(c.arguments[2], roleNone)
+	if err != nil {
+		return config.UsageErrorf("role %q: %w", c.arguments[2], err)
+	}
+
+	room, err := findRoom(ctx, c, c.arguments[0])
+	if err != nil {
+		return err
+	}
+	old, err := findRole(ctx, c, room.Id, user)
+	if err != nil {
+		return err
+	}
+
+	isLastMember := room.Members == 1 && old >= roleReader
+	if isLastMember && role < roleReader && endsWithLastMember(room) {
+		step := "remove the last member of " + describeRoomAndSize(room) + ", which deletes this private room"
+		if err := c.confirm(step); err != nil {
+			return err
+		}
+	}
+
+	_, err = c.cluster.SetRole(ctx, &adminpb.SetRoleRequest{RoomId: room.Id, User: user, Role: role})
+	switch {
+	case role == roleNone && old <= roleNone:
+		return c.printDone(err, describeNonMember(user, old))
+	case role == old:
+		return c.printDone(err, user+" already had this role")
+	default:
+		return c.printDone(err)
+	}
+}
+
+func endBan(ctx context.Context, c *call) error {
+	user := c.arguments[1]
+	room, err := findRoomID(ctx, c, c.arguments[0])
+	if err != nil {
+		return err
+	}
+	old, err := findRole(ctx, c, room, user)
+	if err != nil {
+		return err
+	}
+
+	_, err = c.cluster.SetRole(ctx, &adminpb.SetRoleRequest{RoomId: room, User: user, Role: roleNone, EndBan: true})
+	if old != roleBanned {
+		return c.printDone(err, user+" was not banned")
+	}
+	return c.printDone(err)
+}
+
+// removeMembers needs a confirmation unless the room is named by its key, because
+// another private room is deleted with its last member. It removes the known
+// users even if it fails for others, so that a lockout does not wait.
+func removeMembers(ctx context.Context, c *call) error {
+	room, err := findRoom(ctx, c, c.arguments[0])
+	if err != nil {
+		return err
+	}
+
+	var known, unknown, notes []string
+	var members uint64
+	for _, user := range slices.Compact(slices.Sorted(slices.Values(c.arguments[1:]))) {
+		role, err := findRole(ctx, c, room.Id, user)
+		switch {
+		case err != nil:
+			return err
+		case role == roleOfNoAccount:
+			unknown = append(unknown, user)
+			continue
+		case role <= roleNone:
+			notes = append(notes, describeNonMember(user, role))
+		case role >= roleReader:
+			members++
+		}
+		known = append(known, user)
+	}
+
+	needsConfirmation := !strings.HasPrefix(c.arguments[0], keyMark)
+	isPreview := needsConfirmation && !c.yes
+	if len(known) == 0 || (len(unknown) > 0 && isPreview) {
+		return fmt.Errorf("nobody was removed: %w", unknownUsersError(unknown))
+	}
+
+	if isPreview && len(notes) > 0 {
+		c.note("%s", strings.Join(notes, "; "))
+	}
+	if needsConfirmation {
+		step := "remove " + strings.Join(known, ", ") + " from " + describeRoomAndSize(room)
+		if members >= room.Members && endsWithLastMember(room) {
+			step += ", which deletes this private room"
+		}
+		if err := c.confirm(step); err != nil {
+			return err
+		}
+	}
+
+	err = c.cluster.RemoveMembers(ctx, room.Id, known...)
+	if err == nil && len(unknown) > 0 {
+		return fmt.Errorf("done only for %s: %w", strings.Join(known, ", "), unknownUsersError(unknown))
+	}
+	return c.printDone(err, notes...)
+}
+
+// endsWithLastMember reports whether a room is deleted with its last member.
+func endsWithLastMember(r *chatpb.Room) bool {
+	return r.Kind == chatpb.RoomKind_ROOM_KIND_PRIVATE && r.Key == "" && !r.KeepsVersions
+}
+
+// describeNonMember says why a removal has had no effect on a user.
+func describeNonMember(user string, role chatpb.MemberRole) string {
+	if role == roleBanned {
+		return user + " is still banned"
+	}
+	return user + " was not a member"
+}
+
+// parseRole accepts the four roles of members, the role banned, and the role
+// other, which depends on the command.
+func parseRole(word string, other chatpb.MemberRole) (chatpb.MemberRole, error) {
+	return parseEnum(word, roleBanned, other, roleReader, chatpb.MemberRole_MEMBER_ROLE_MEMBER,
+		chatpb.MemberRole_MEMBER_ROLE_MODERATOR, chatpb.MemberRole_MEMBER_ROLE_OWNER)
+}
