@@ -260,7 +260,9 @@ func TestConnect_Application(t *testing.T) {
 				t.Errorf("message %d: got %v, want %q", number, outcomes[number], want)
 			}
 		}
-		assert.Equal(t, codes.Unavailable, codes.Code(outcomes[3].GetFailure().GetCode()))
+		if got := codes.Code(outcomes[3].GetFailure().GetCode()); got != codes.Unavailable {
+			t.Errorf("the panic: got %v, want UNAVAILABLE", got)
+		}
 
 		close(examined)
 		c.mustReadOutcomes(1, 1)
