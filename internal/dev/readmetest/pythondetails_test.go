@@ -27,6 +27,7 @@ func TestPython_ErrorDetails(t *testing.T) {
 	need.Python(t, err)
 
 	c := chattest.New(t, 1, chattest.WithOptions(func(_ int, o *chat.Options) {
+		o.PublicDirectory = true
 		o.Authenticator = func(context.Context) (chat.Identity, error) { return chat.Identity{ID: "ann"}, nil }
 		o.BeforeCommit = func(context.Context, chat.Action, *client.Draft) error {
 			return chat.RejectWith("wait", client.ErrorDetails{Reason: "SLOW_DOWN", RetryDelay: 2 * time.Second})
