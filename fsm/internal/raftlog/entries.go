@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -32,6 +33,12 @@ type entryStore struct {
 
 	// segment is the file that receives new entries.
 	segment atomic.Pointer[segment]
+
+	// A leader reads its oldest entry for a metric, in a goroutine for which raft's
+	// shutdown does not wait. So Close waits for the reads.
+	mu       sync.Mutex // guards isClosed, and additions to reads
+	isClosed bool
+	reads    sync.WaitGroup
 }
 
 // segment is a file of Pebble's write-ahead log, named *.log. It contains the
@@ -155,8 +162,13 @@ func (s *entryStore) FirstIndex() (uint64, error) { return s.readIndex((*pebble.
 // LastIndex returns the index of the newest entry, or 0 if the log is empty.
 func (s *entryStore) LastIndex() (uint64, error) { return s.readIndex((*pebble.Iterator).Last) }
 
-// GetLog reads an entry.
+// GetLog reads an entry. After Close, it finds none.
 func (s *entryStore) GetLog(index uint64, l *raft.Log) error {
+	if !s.beginRead() {
+		return raft.ErrLogNotFound
+	}
+	defer s.reads.Done()
+
 	b, closer, err := s.db.Get(entryKey(index))
 	if errors.Is(err, pebble.ErrNotFound) {
 		return raft.ErrLogNotFound
@@ -167,6 +179,15 @@ func (s *entryStore) GetLog(index uint64, l *raft.Log) error {
 		return cmp.Or(s.writeFault(), err)
 	}
 	return errors.Join(decodeEntry(b, index, l), closer.Close())
+}
+
+func (s *entryStore) beginRead() (isOpen bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !s.isClosed {
+		s.reads.Add(1)
+	}
+	return !s.isClosed
 }
 
 // StoreLog stores an entry durably.
@@ -229,6 +250,11 @@ func (s *entryStore) writeFault() error {
 // Close closes the database. It does not report a write that has failed before
 // the call, but it does report a failure during the call.
 func (s *entryStore) Close() error {
+	s.mu.Lock()
+	s.isClosed = true
+	s.mu.Unlock()
+	s.reads.Wait()
+
 	known := s.writeFault()
 	err := s.db.Close()
 	if known == nil {
