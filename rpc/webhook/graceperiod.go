@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"example.com/chat/rpc/chatpb"
+	"example.com/chat/rpc/client"
 )
 
 // Two signs of a poison event are weak, because an outage behind the receiver
@@ -25,6 +26,7 @@ const (
 func (s *sender) recordRejection(status int, e *element) (isVerdict bool) {
 	if time.Since(s.lastRejection) > maxRejectionGap {
 		s.firstRejection = time.Now()
+		s.search = probeSearch{}
 	}
 	s.lastRejection = time.Now()
 
@@ -42,9 +44,38 @@ func (s *sender) isOverdue(e *element) bool {
 	return time.Since(e.Time) > s.options.Delay+gracePeriod && time.Since(s.firstRejection) > gracePeriod
 }
 
-// mayUseStub reports whether a stub is a valid probe for e.
+// probeSearch says since when the searches for a real probe have failed, with no
+// accepted message in between. A zero time means that they have not. A message
+// that notifies nobody is no probe for one that does, so each kind has its time.
+type probeSearch struct{ silent, notifying time.Time }
+
+func (p *probeSearch) failingSince(e *element) *time.Time {
+	if len(e.notify) > 0 {
+		return &p.notifying
+	}
+	return &p.silent
+}
+
+// recordFailure notes that the receiver has accepted no probe for e.
+func (p *probeSearch) recordFailure(e *element) {
+	if since := p.failingSince(e); since.IsZero() {
+		*since = time.Now()
+	}
+}
+
+// recordAccepted notes that the receiver has accepted e, which is not a stub.
+func (p *probeSearch) recordAccepted(e *element) {
+	if e.Kind == client.MessageSent && e.Message.Text != "" {
+		p.silent = time.Time{}
+		*p.failingSince(e) = time.Time{}
+	}
+}
+
+// mayUseStub reports whether a stub is a valid probe for e. Real probes must have
+// had the whole grace period first.
 func (s *sender) mayUseStub(e *element) bool {
-	return s.isOverdue(e) && time.Since(s.lastAcceptedText) > gracePeriod
+	since := *s.search.failingSince(e)
+	return s.isOverdue(e) && !since.IsZero() && time.Since(since) > gracePeriod
 }
 
 // newStub returns a message without real content. It is the last resort if the

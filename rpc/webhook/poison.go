@@ -67,6 +67,7 @@ func (b *batch) sendOrSuspect(ctx context.Context, e *element, later []*element)
 		}
 		if !b.addProbe(ctx, e, later) {
 			b.rejectsAll = true
+			b.search.recordFailure(e)
 			return e.err
 		}
 	case b.floods[floodOf(e)] && !b.isFlaky():

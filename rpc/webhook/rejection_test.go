@@ -159,6 +159,47 @@ func TestDeliver_OutageAfterProbe(t *testing.T) {
 	})
 }
 
+// Messages have waited behind a 404 for most of its grace period. Then the receiver
+// rejects all messages for ten minutes, but accepts stubs.
+func TestDeliver_OutageBehindGracePeriod(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		start := time.Now()
+		p := newShop(func(text string) int {
+			if minute := time.Since(start).Minutes(); text == "poison" || (minute >= 14 && minute < 24) {
+				return http.StatusNotFound
+			}
+			return 0
+		})
+		p.sender().retry(t, newEvent("eve", "poison"), newEvent("ann", "a"), newEvent("bob", "b"))
+		assert.Equal(t, []string{"a", "b"}, p.texts())
+	})
+}
+
+// A user alternates forbidden texts with harmless ones that notify nobody, and so
+// are no probes. All pairs together cost one grace period.
+func TestDeliver_PoisonBetweenSilentMessages(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newShop(rejectFor(24*time.Hour, http.StatusForbidden, "poison"))
+		s := p.sender()
+		s.options.Logger = zap.NewNop()
+		var events []chat.Event
+		for range 5 {
+			events = append(events, newEvent("eve", "poison"), newEvent("eve", "silent"))
+		}
+		notify := func(e chat.Event) ([]string, error) {
+			if e.Message.Text == "poison" {
+				return []string{"ann"}, nil
+			}
+			return nil, nil
+		}
+
+		for start := time.Now(); s.deliver(t.Context(), events, notify) != nil; time.Sleep(time.Minute) {
+			assert.True(t, time.Since(start) < gracePeriod+2*time.Minute)
+		}
+		assert.Equal(t, 5, len(p.texts()))
+	})
+}
+
 // The receiver always rejects some events. They do not block the others for good.
 func TestDeliver_Rejection(t *testing.T) {
 	for _, status := range []int{400, 403, 404, 406, 409, 413, 422} {
@@ -185,7 +226,7 @@ func TestDeliver_Rejection(t *testing.T) {
 				flood = append(flood, newEvent("eve", "poison"))
 			}
 			s := p.sender()
-			assert.True(t, s.retry(t, flood[:1]...) < afterGracePeriod, "%d", status)
+			assert.True(t, s.retry(t, flood[:1]...) < withProbe+afterGracePeriod, "%d", status)
 			assert.True(t, s.retry(t, flood[1:]...) < 10*time.Second, "%d", status)
 		})
 	}

@@ -142,9 +142,9 @@ type sender struct {
 	lastContradiction time.Time
 
 	// firstRejection and lastRejection enclose the latest series of responses
-	// that blame events. lastAcceptedText is when a real message last succeeded.
+	// that blame events.
 	firstRejection, lastRejection time.Time
-	lastAcceptedText              time.Time
+	search                        probeSearch
 
 	// rejectsAll is true from a search for a probe that has failed until the next
 	// accepted request. Meanwhile, a call makes only a few requests.
@@ -323,9 +323,7 @@ func (s *sender) markAccepted(elements []*element) {
 		p := s.progress[e.Cursor]
 		p.isAccepted = true
 		s.progress[e.Cursor] = p
-		if e.Message.Text != "" {
-			s.lastAcceptedText = time.Now()
-		}
+		s.search.recordAccepted(e)
 	}
 }
 
