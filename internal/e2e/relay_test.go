@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/alecthomas/assert/v2"
+	"google.golang.org/grpc/metadata"
 
 	"example.com/chat"
 	"example.com/chat/internal/dev/must"
@@ -128,6 +129,32 @@ func TestRelay_Authorizer(t *testing.T) {
 
 		expectTexts(t, takeEvents(t, filtered), "one", "two")
 		expectTexts(t, takeEvents(t, unfiltered), "hidden", "one", "hidden too", "still hidden", "two")
+	})
+}
+
+// TestRelay_Audience: a relayed subscription does not learn who joins a room that
+// hides its audience. Metadata that a service has passed on relays no call.
+func TestRelay_Audience(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := chattest.New(t, 1, chattest.WithOptions(func(_ int, o *chat.Options) {
+			o.Authenticator = func(context.Context) (chat.Identity, error) {
+				return chat.Identity{}, chat.Reject("only relayed users")
+			}
+		}))
+		ctx := t.Context()
+		relay := newRelay(t, c)
+		news := admin.Room{Key: "news", Members: []string{"ann"}, Rules: &client.Rules{Send: client.RoleModerator}}
+		must.Get(c.Nodes[0].Admin().EnsureRoom(ctx, news))
+
+		forwarded := metadata.AppendToOutgoingContext(ctx, "chat-user-limits", "true")
+		relayed := must.Get(relay.Subscribe(client.WithUserLimits(ctx), client.SubscribeOptions{}))
+		own := must.Get(relay.Subscribe(forwarded, client.SubscribeOptions{}))
+		news.Members = []string{"bob"}
+		must.Get(c.Nodes[0].Admin().EnsureRoom(ctx, news))
+
+		namesBob := func(e client.Event) bool { return e.Member.Name == "bob" }
+		assert.False(t, slices.ContainsFunc(takeEvents(t, relayed), namesBob))
+		assert.True(t, slices.ContainsFunc(takeEvents(t, own), namesBob))
 	})
 }
 

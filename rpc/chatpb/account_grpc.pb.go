@@ -120,7 +120,8 @@ const (
 //
 //   - "chat-index: N" makes a call linearizable if the node lacks log entry N.
 //     To see its own changes on all nodes, a client sends the largest
-//     "chat-index" that it has received in a response header.
+//     "chat-index" that it has received in a response header. The index is in
+//     the trailer if an interceptor has sent the header early.
 //   - "chat-consistency: linearizable" makes the call see everything that any
 //     node has acknowledged before.
 //   - "chat-consistency: local" makes the node ignore "chat-index".
@@ -657,7 +658,8 @@ func (c *accountServiceClient) UpdateSession(ctx context.Context, in *UpdateSess
 //
 //   - "chat-index: N" makes a call linearizable if the node lacks log entry N.
 //     To see its own changes on all nodes, a client sends the largest
-//     "chat-index" that it has received in a response header.
+//     "chat-index" that it has received in a response header. The index is in
+//     the trailer if an interceptor has sent the header early.
 //   - "chat-consistency: linearizable" makes the call see everything that any
 //     node has acknowledged before.
 //   - "chat-consistency: local" makes the node ignore "chat-index".

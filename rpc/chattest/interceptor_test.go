@@ -143,6 +143,26 @@ func TestInterceptor_RebuildsErrors(t *testing.T) {
 	})
 }
 
+func TestInterceptor_KeepsDetailsOfRejection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		want := client.ErrorDetails{Reason: "MUTED", Metadata: map[string]string{"until": "noon"}, RetryDelay: time.Minute}
+		c := New(t, 1, withServerOptions(rebuildErrors.both()...), WithOptions(func(_ int, o *chat.Options) {
+			o.Authorizer = func(_ context.Context, a chat.Action) error {
+				if strings.HasSuffix(a.Method, "/JoinRoom") || strings.HasSuffix(a.Method, "/Subscribe") {
+					return chat.RejectWith("you are muted", want)
+				}
+				return nil
+			}
+		}))
+		ann := c.Client("ann")
+
+		_, joinErr := ann.JoinRoom(t.Context(), must.Get(ann.CreateRoom(t.Context(), "lobby")).Name)
+		_, subscribeErr := ann.Subscribe(t.Context(), client.SubscribeOptions{})
+		assert.Equal(t, want, client.DetailsOf(joinErr))
+		assert.Equal(t, want, client.DetailsOf(subscribeErr))
+	})
+}
+
 // An interceptor that replaces an error on purpose has the last word.
 func TestInterceptor_ReplacesErrors(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

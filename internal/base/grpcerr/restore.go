@@ -15,8 +15,8 @@ import (
 // Many interceptors rebuild each error from its code and its text. That drops
 // the reason, without which a client cannot tell what has happened.
 
-// reasonTrailer is the key of the trailer with the code, the reason and the
-// retry delay of a stream's error, as a google.rpc.Status.
+// reasonTrailer is the key of the trailer with the code and the details
+// of a stream's error, as a google.rpc.Status.
 const reasonTrailer = "chat-reason-bin"
 
 // Original remembers the error that the node has passed to an interceptor. It
@@ -32,7 +32,7 @@ func (o *Original) Keep(err error) error {
 	return err
 }
 
-// Restore adds the reason and the retry delay of the original error to the
+// Restore adds the reason and the other details of the original error to the
 // error of the interceptor. It returns err unchanged if that has a reason, or
 // another code: the interceptor then means something else.
 func (o *Original) Restore(err error) error { return restoreReason(err, o.status.Load().Err()) }
@@ -52,7 +52,13 @@ func restoreReason(err, original error) error {
 	if detailsErr != nil {
 		return err
 	}
-	return restored.Err()
+
+	result := restored.Proto()
+	if kept, _ := ApplicationDetails(err); len(kept) == 0 {
+		dropped, _ := ApplicationDetails(original)
+		result.Details = append(result.Details, dropped...)
+	}
+	return status.ErrorProto(result)
 }
 
 // ToTrailer returns a trailer for [RestoreFromTrailer], or nil if err has no

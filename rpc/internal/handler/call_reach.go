@@ -79,12 +79,18 @@ func (s *Service) callerReach(ctx context.Context) reach {
 
 // callerSight returns how much a caller learns about the members of its rooms.
 // Whoever starts no conversations needs no directory, so a large or read-only
-// room hides its audience from such a caller.
+// room hides its audience from such a caller. A call that the application relays
+// sees what an ordinary user sees.
 func (s *Service) callerSight(ctx context.Context) state.Sight {
+	r := s.callerReach(ctx)
+	if byApplication(ctx) {
+		r = s.userReach()
+	}
+
 	switch {
-	case byApplication(ctx):
+	case isPrivileged(ctx):
 		return state.SeesEverybody
-	case s.callerReach(ctx) == reachOwnRooms:
+	case r == reachOwnRooms:
 		return state.SeesNoAudience
 	default:
 		return state.SeesMembers

@@ -58,8 +58,8 @@ func Metadata(ctx context.Context) (kv []string) {
 	return kv
 }
 
-// DropIdentity returns a context whose outgoing metadata has neither a token nor
-// a requester. A service often passes the metadata of its own caller on to
+// DropIdentity returns a context whose outgoing metadata has no token, and no
+// key of this package. A service often passes the metadata of its own caller on to
 // other services, and a client must not act as that caller.
 func DropIdentity(ctx context.Context) context.Context {
 	md, ok := metadata.FromOutgoingContext(ctx) // a copy
@@ -70,6 +70,7 @@ func DropIdentity(ctx context.Context) context.Context {
 	md.Delete("authorization")
 	md.Delete(nameKey)
 	md.Delete(accountKey)
+	md.Delete(callerKey)
 	return metadata.NewOutgoingContext(ctx, md)
 }
 

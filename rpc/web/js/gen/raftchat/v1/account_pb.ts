@@ -1366,7 +1366,8 @@ export const PresenceStateSchema: GenEnum<PresenceState> = /*@__PURE__*/
  *
  *   - "chat-index: N" makes a call linearizable if the node lacks log entry N.
  *     To see its own changes on all nodes, a client sends the largest
- *     "chat-index" that it has received in a response header.
+ *     "chat-index" that it has received in a response header. The index is in
+ *     the trailer if an interceptor has sent the header early.
  *   - "chat-consistency: linearizable" makes the call see everything that any
  *     node has acknowledged before.
  *   - "chat-consistency: local" makes the node ignore "chat-index".
