@@ -59,7 +59,7 @@ func TestErasure_ReturningGuest(t *testing.T) {
 }
 
 // TestErasure_LatePost: a bot's post does not reach its direct room with a
-// deleted user. Below level 3, the node that gets the call must see to that.
+// deleted user. Logs from before level 3 can contain such a post.
 func TestErasure_LatePost(t *testing.T) {
 	atLevels(t, 3, func(h *harness, hasLevel bool) {
 		ann := h.addHostUsers("ann")[0]
@@ -69,7 +69,6 @@ func TestErasure_LatePost(t *testing.T) {
 		h.mustApply(Actor{}, post)
 		h.mustApply(Actor{}, &AdminDeleteAccount{Name: "ann", Erase: true})
 
-		assert.Equal(h.t, !hasLevel, must.Get(h.newView().PostsForDeletedUser(h.newCommand(Actor{}, nil, post))))
 		if hasLevel {
 			h.checkRejected(Actor{}, nil, post, chaterr.ErrNoSuchUser)
 		} else {

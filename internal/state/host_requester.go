@@ -194,26 +194,6 @@ func (v *View) IsAboveQuota(account uint64) bool {
 	return v.isAboveQuota(account, v.settings().GetQuotaBytes())
 }
 
-// IsPost reports whether a command is a PostMessage.
-func IsPost(c *Command) bool { return c.Kind == fsmpb.Kind_KIND_POST_MESSAGE }
-
-// PostsForDeletedUser reports whether the message of a PostMessage command would
-// belong to a deleted account, and whether the state would still accept it. From
-// level 3 on, the command checks this itself.
-func (v *View) PostsForDeletedUser(c *Command) (bool, error) {
-	if v.meta.Level >= 3 {
-		return false, v.err
-	}
-
-	var post PostMessage
-	if err := fsmpb.Unmarshal(c.Payload, &post); err != nil {
-		return false, err
-	}
-
-	parent := v.parentOf(v.room(post.Message.GetRoom()))
-	return v.postsForDeletedUser(parent, v.accountID(post.Sender), c.GetRequester()), v.err
-}
-
 // postsForDeletedUser reports whether a new message would belong to a deleted
 // account; see erasedWith.
 func (r *reader) postsForDeletedUser(parent *fsmpb.Room, sender, requester uint64) bool {

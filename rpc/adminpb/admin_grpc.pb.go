@@ -205,7 +205,7 @@ type AdminServiceClient interface {
 	SetRole(ctx context.Context, in *SetRoleRequest, opts ...grpc.CallOption) (*SetRoleResponse, error)
 	// SetRecordKeeping decides whether any room, also a direct room, keeps the
 	// earlier versions of its messages, and whether it is on a legal hold. Both
-	// also apply to its threads. The call needs feature level 3.
+	// also apply to its threads.
 	//
 	// With keep_versions, each edit and each deletion keeps what it replaces,
 	// including files, for HostService.ReadVersions and for exports. The room
@@ -630,7 +630,7 @@ type AdminServiceServer interface {
 	SetRole(context.Context, *SetRoleRequest) (*SetRoleResponse, error)
 	// SetRecordKeeping decides whether any room, also a direct room, keeps the
 	// earlier versions of its messages, and whether it is on a legal hold. Both
-	// also apply to its threads. The call needs feature level 3.
+	// also apply to its threads.
 	//
 	// With keep_versions, each edit and each deletion keeps what it replaces,
 	// including files, for HostService.ReadVersions and for exports. The room

@@ -16,6 +16,7 @@ var harmlessSkips = map[string]string{
 	"internal/dev/browsertest/harness_test.go":   "TestMain has checked CHAT_BROWSER",
 	"internal/dev/heavy/heavy.go":                "make release-test has the tag",
 	"internal/dev/simtest/bugs_test.go":          "make release-bugs runs it",
+	"rpc/internal/handler/admin_audit.go":        "it omits a field of a log line",
 	"rpc/internal/text/control/control_test.go":  "it rejects an input of a fuzz target",
 	"rpc/web/server_test.go":                     "it reports that Go has fixed a defect",
 }

@@ -332,7 +332,7 @@ func (s *Service) prepareProposal(ctx context.Context, c *state.Command) (*state
 	if err := s.setRequester(ctx, c); err != nil {
 		return nil, err
 	}
-	return c, s.markLatePost(c)
+	return c, nil
 }
 
 // proposalError returns the error of a call, for the outcome of a command from

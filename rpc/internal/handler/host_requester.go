@@ -31,23 +31,6 @@ func (s *Service) setRequester(ctx context.Context, c *state.Command) error {
 	return err
 }
 
-// markLatePost makes the state reject what the application posts as a bot into
-// its direct room with a deleted user, because the erasure of that user may have
-// passed the room. The command is still proposed, so that the retry of a
-// successful post gets its receipt. Only a cluster below level 3 needs this.
-func (s *Service) markLatePost(c *state.Command) error {
-	if !state.IsPost(c) {
-		return nil
-	}
-	return s.withView(func(v *state.View) error {
-		isLate, err := v.PostsForDeletedUser(c)
-		if isLate {
-			c.Requester = new(state.UnknownRequester)
-		}
-		return err
-	})
-}
-
 // findRequester returns the account of a user, or 0 for nobody.
 func (s *Service) findRequester(ctx context.Context, user requester.User) (uint64, error) {
 	if user.Name == "" {

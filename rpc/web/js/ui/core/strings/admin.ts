@@ -70,7 +70,7 @@ export const admin = {
   adminLargestAccounts: "Accounts with the most data",
   adminLastDirect: "Direct messages that no other account can read will be deleted.",
   adminLastMemberOf:
-    "The user is the last member of {rooms}. Such a private room is deleted with its messages. From feature level 3, it stays if other people have written there.",
+    "The user is the last member of {rooms}. Such a private room is deleted with its messages, unless other people have written there.",
   adminLoggedIn: "logged in {time}",
   adminMakeOperator: "Make admin",
   adminMakeOperatorText: "Admins manage all accounts, rooms and settings, including yours.",

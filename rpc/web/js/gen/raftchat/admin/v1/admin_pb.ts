@@ -1520,7 +1520,7 @@ export const AdminService: GenService<{
   /**
    * SetRecordKeeping decides whether any room, also a direct room, keeps the
    * earlier versions of its messages, and whether it is on a legal hold. Both
-   * also apply to its threads. The call needs feature level 3.
+   * also apply to its threads.
    *
    * With keep_versions, each edit and each deletion keeps what it replaces,
    * including files, for HostService.ReadVersions and for exports. The room
