@@ -43,6 +43,7 @@ func (t *tx) removeRoom(room uint64, rec *fsmpb.Room) *Result {
 // markDeleted marks a room as deleted, so that nobody can read it and cleanRoom
 // removes its data. The caller writes its record.
 func (t *tx) markDeleted(room uint64, rec *fsmpb.Room) {
+	t.interruptForSinks(room)
 	rec.DeleteTimeMs = t.batch.meta.TimeMs
 	t.setRules(room, rec, nil) // it needs no retention any more
 	if rec.Keyed {

@@ -54,6 +54,35 @@ func (t *tx) keepMessage(room, seq uint64, m *fsmpb.Message) {
 	t.set(keptUntilKey(lastSinkEvent(m), room, seq), nil)
 }
 
+// interruptForSinks ends the open messages of a room that is being deleted, and of
+// its threads, because sinks receive a message only at its end.
+func (t *tx) interruptForSinks(deleted uint64) {
+	if t.batch.meta.Level < 4 || !t.batch.meta.HasSinks {
+		return
+	}
+
+	var open [][]byte
+	t.scanPrefix(allOpenStreamsPrefix(), func(k, _ []byte) bool {
+		open = append(open, bytes.Clone(k))
+		return true
+	})
+
+	for _, k := range open {
+		_, room, seq := parseOpenStreamKey(k)
+		if room != deleted && t.room(room).GetParent() != deleted {
+			continue
+		}
+
+		if m := t.message(room, seq); m != nil {
+			m.StreamState = StreamInterrupted
+			m.AppendTimeMs = 0
+			t.put(messageKey(room, seq), m)
+			t.remove(k)
+			t.emitToSinks(Event{Kind: MessageSent, Room: room, Seq: seq})
+		}
+	}
+}
+
 // keptMessage returns nil if no message with this number is kept.
 func (r *reader) keptMessage(room, seq uint64) *fsmpb.Message {
 	m := new(fsmpb.Message)
@@ -142,9 +171,11 @@ func (v *View) oldestSinkEventMS(after Position) (timeMS int64) {
 }
 
 // waitsForSink reports whether a sink may not have reached the deletion of a room.
-// oldestMS is the time of the sink's next event, or 0.
+// oldestMS is the time of the sink's next event, or 0. A restore that resets the
+// time can leave a deletion in the future, which no sink would ever pass.
 func (v *View) waitsForSink(room uint64, oldestMS int64) bool {
-	return oldestMS != 0 && oldestMS <= v.parentOf(v.room(room)).GetDeleteTimeMs()
+	deletedMS := v.parentOf(v.room(room)).GetDeleteTimeMs()
+	return oldestMS != 0 && oldestMS <= deletedMS && deletedMS <= v.meta.TimeMs
 }
 
 // RoomsToClean returns those of some deleted rooms for which the leader should

@@ -45,6 +45,37 @@ func describeMessages(events []SinkEvent) (texts []string) {
 	return texts
 }
 
+// A bot is still writing when the room of a match is deleted.
+func TestSinkEvents_OpenMessageOfDeletedRoom(t *testing.T) {
+	atLevels(t, 4, func(h *harness, hasLevel bool) {
+		ada := h.addUser("ada")
+		h.addSink("s")
+		room := h.mustApply(ada, &CreateRoom{Name: "match"}).Room
+		other := h.mustApply(ada, &CreateRoom{Name: "other"}).Room
+		h.mustApply(ada, &SendMessage{Target: ToRoom(room), Text: "root"})
+		h.takeEvents("s")
+
+		for text, m := range map[string]*SendMessage{
+			"in the room":   {Target: ToRoom(room)},
+			"in the thread": {Target: ToRoom(room), ThreadRoot: 1},
+			"elsewhere":     {Target: ToRoom(other)},
+		} {
+			m.Text = text
+			m.Stream = true
+			h.mustApply(Actor{}, &PostMessage{Sender: "ada", Message: m})
+		}
+		h.takeEvents("s")
+		h.mustApply(ada, &DeleteRoom{Room: room})
+		h.cleanRooms()
+
+		var want []string
+		if hasLevel {
+			want = []string{"in the room", "in the thread"}
+		}
+		assert.Equal(h.t, want, describeMessages(h.takeEvents("s")))
+	})
+}
+
 // A room that has lost its last member keeps its name, its messages and those of
 // its threads until the slowest sink has received them.
 func TestRoomsToClean(t *testing.T) {
@@ -177,7 +208,7 @@ func TestSinkEvents_Complete(t *testing.T) {
 			h.checkUsage()
 			kept += h.countRecords(keyKeptMessage)
 			for _, e := range h.takeEvents("archive") {
-				if e.Kind == MessageSent {
+				if e.Kind == MessageSent && !h.isEndedByDeletion(e) {
 					got = append(got, e.Position)
 				}
 			}

@@ -187,7 +187,7 @@ func TestStream_End(t *testing.T) {
 		},
 		{"deletion", []proto.Message{&AdminDeleteMessages{Room: room, Seqs: []uint64{1}}}, chaterr.ErrNoSuchMessage, ""},
 		{"expiry", []proto.Message{&TrimRoom{Room: room, FirstSeq: 2}}, chaterr.ErrNoSuchMessage, ""},
-		{"deleted room", []proto.Message{&AdminDeleteRoom{Room: room}}, chaterr.ErrNoSuchRoom, ""},
+		{"deleted room", []proto.Message{&AdminDeleteRoom{Room: room}}, chaterr.ErrNoSuchRoom, "Hi! STREAM_STATE_INTERRUPTED []"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			r := newStreamRoom(t)

@@ -51,6 +51,17 @@ func (m *model) mayBeStoredForSinks(room, seq uint64) bool {
 	return len(m.sinks) > 0 && r != nil && (r.top().deleted || seq < r.first)
 }
 
+// isEndedByDeletion reports whether the deletion of its room has ended a message.
+// Only sinks receive that event, so completeMessages lacks it.
+func (h *harness) isEndedByDeletion(e SinkEvent) bool {
+	wasOpen := func(sent Event) bool {
+		m, _ := sent.Object.(Message)
+		return sent.Kind == MessageSent && sent.Room == e.Room && sent.Seq == e.Seq && m.StreamState == StreamOpen
+	}
+	isPublished := slices.ContainsFunc(h.events, func(other Event) bool { return other.Position == e.Position })
+	return !isPublished && e.CurrentRoom.DeleteTimeMS != 0 && slices.ContainsFunc(h.events, wasOpen)
+}
+
 // checkSinks checks the gaps and the new messages that wait for each sink, and
 // the IDs of the reports.
 func (m *model) checkSinks(h *harness, v *View) {
@@ -71,7 +82,7 @@ func (m *model) checkSinks(h *harness, v *View) {
 		}
 
 		for _, e := range h.waitingEvents(name) {
-			if e.Kind == MessageSent || e.Kind == EventsSkipped {
+			if (e.Kind == MessageSent && !h.isEndedByDeletion(e)) || e.Kind == EventsSkipped {
 				got = append(got, e.Position)
 			}
 		}

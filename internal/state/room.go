@@ -29,7 +29,14 @@ func (t *tx) openDirectRoom(c *OpenDirectRoom) *Result {
 	if r != nil {
 		return r
 	}
-	t.acceptDirectRoom(id, t.room(id), t.account, t.member(t.account, id))
+
+	rec := t.room(id)
+	m := t.member(t.account, id)
+	t.acceptDirectRoom(id, rec, t.account, m)
+	if t.batch.meta.Level >= 4 && rec.GetCreator() != t.account && m != nil && !m.Opened {
+		m.Opened = true
+		t.put(memberKey(t.account, id), m)
+	}
 	return t.archiveRoom(&ArchiveRoom{Room: id, Restore: true})
 }
 

@@ -43,7 +43,7 @@ func (w *Viewer) sharesDirectRoom(account uint64) bool {
 		return false
 	}
 	m := v.member(account, room)
-	return m != nil && (!m.ByStranger || m.ReadSeq > 0)
+	return m.GetOpened() || m.GetReadSeq() > 0 || v.room(room).GetCreator() == account
 }
 
 // sharesNamedRoom reports whether the viewer and an account are members of the

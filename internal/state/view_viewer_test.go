@@ -159,13 +159,27 @@ func TestViewer_Random(t *testing.T) {
 
 // TestViewer_DirectRoom: a direct room shows only a user who has opened it.
 func TestViewer_DirectRoom(t *testing.T) {
-	h := newHarnessAt(t, 3)
+	h := newHarness(t)
 	users := h.addHostUsers("ann", "bob")
 	ann, bob := users[0], users[1]
 
 	h.mustApply(ann, &OpenDirectRoom{Name: "bob"})
 	h.mustApply(ann, &SendMessage{Target: ToUser("bob"), Text: "hello"})
 	assert.True(t, h.sees(bob, ann))
+	assert.False(t, h.sees(ann, bob))
+
+	h.mustApply(bob, &OpenDirectRoom{Name: "ann"})
+	assert.True(t, h.sees(ann, bob))
+}
+
+// An import accepts a direct room for both users, although one may never have seen
+// it. That must not show this user to the other one.
+func TestViewer_ImportedDirectRoom(t *testing.T) {
+	h := newHarness(t)
+	users := h.addHostUsers("ann", "bob")
+	ann, bob := users[0], users[1]
+
+	h.mustApply(Actor{}, &ImportMessages{Direct: []uint32{0, 1}, Users: []*ImportedUser{{Name: "ann"}, {Name: "bob"}}})
 	assert.False(t, h.sees(ann, bob))
 
 	h.mustApply(bob, &OpenDirectRoom{Name: "ann"})

@@ -188,7 +188,33 @@ func (c *Cleanup) removeDeletedData(ctx context.Context, e *eraser) error {
 	if err := e.finishAccounts(ctx); err != nil {
 		return err
 	}
-	return c.cleanReactions(ctx)
+	if err := c.cleanReactions(ctx); err != nil {
+		return err
+	}
+	return c.cleanAfterSinks(ctx)
+}
+
+// sinkCommitTime is how long a working sink needs to store its position.
+const sinkCommitTime = 2 * time.Second
+
+// cleanAfterSinks removes what has waited for sinks. It leaves what a sink that
+// lags still needs, because a restored cluster must deliver that too.
+func (c *Cleanup) cleanAfterSinks(ctx context.Context) error {
+	rooms, err := readState(c, (*state.View).DeletedRooms)
+	if err != nil {
+		return err
+	}
+	due, err := readState(c, func(v *state.View) ([]uint64, error) { return v.RoomsToClean(rooms) })
+	if err != nil {
+		return err
+	}
+
+	if len(due) < len(rooms) && wait.Sleep(ctx, sinkCommitTime) {
+		if err := c.cleanRooms(ctx); err != nil {
+			return err
+		}
+	}
+	return c.releaseKeptMessages(ctx)
 }
 
 // cleanRooms removes the data of deleted rooms for one cleanupTurn. It leaves what

@@ -1785,6 +1785,9 @@ type Member struct {
 	// Time in the operation ID of the newest command with which the application
 	// or an operator has removed the account; see operation_order.go.
 	RemovalTimeMs int64 `protobuf:"varint,36,opt,name=removal_time_ms,json=removalTimeMs,proto3" json:"removal_time_ms,omitempty"`
+	// Whether the account has opened a direct room that another account has
+	// created. An import does not set it. From feature level 4 on.
+	Opened        bool `protobuf:"varint,37,opt,name=opened,proto3" json:"opened,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2069,6 +2072,13 @@ func (x *Member) GetRemovalTimeMs() int64 {
 		return x.RemovalTimeMs
 	}
 	return 0
+}
+
+func (x *Member) GetOpened() bool {
+	if x != nil {
+		return x.Opened
+	}
+	return false
 }
 
 // Message is a message in a room. Its key contains the room and the number of
@@ -4561,7 +4571,7 @@ const file_raftchat_fsm_v1_record_proto_rawDesc = "" +
 	"\x15remove_others_time_ms\x18\x10 \x01(\x03R\x12removeOthersTimeMs\x12&\n" +
 	"\x0fremoval_time_ms\x18\x11 \x01(\x03R\rremovalTimeMs\x12&\n" +
 	"\x0farchive_time_ms\x18\x12 \x01(\x03R\rarchiveTimeMs\x123\n" +
-	"\x16record_keeping_time_ms\x18\x13 \x01(\x03R\x13recordKeepingTimeMs\"\xa1\n" +
+	"\x16record_keeping_time_ms\x18\x13 \x01(\x03R\x13recordKeepingTimeMs\"\xb9\n" +
 	"\n" +
 	"\x06Member\x12\x12\n" +
 	"\x04left\x18\x01 \x01(\bR\x04left\x12\x14\n" +
@@ -4608,7 +4618,8 @@ const file_raftchat_fsm_v1_record_proto_rawDesc = "" +
 	"\fexact_marker\x18! \x01(\bR\vexactMarker\x12\x19\n" +
 	"\bsent_seq\x18\" \x01(\x04R\asentSeq\x121\n" +
 	"\x14invitation_suspended\x18# \x01(\bR\x13invitationSuspended\x12&\n" +
-	"\x0fremoval_time_ms\x18$ \x01(\x03R\rremovalTimeMs\"\xce\t\n" +
+	"\x0fremoval_time_ms\x18$ \x01(\x03R\rremovalTimeMs\x12\x16\n" +
+	"\x06opened\x18% \x01(\bR\x06opened\"\xce\t\n" +
 	"\aMessage\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x16\n" +
 	"\x06number\x18\x02 \x01(\rR\x06number\x12\x17\n" +

@@ -648,6 +648,18 @@ func (m *Member) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.Opened {
+		i--
+		if m.Opened {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x2
+		i--
+		dAtA[i] = 0xa8
+	}
 	if m.RemovalTimeMs != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.RemovalTimeMs))
 		i--
@@ -1981,6 +1993,9 @@ func (m *Member) SizeVT() (n int) {
 	}
 	if m.RemovalTimeMs != 0 {
 		n += 2 + protohelpers.SizeOfVarint(uint64(m.RemovalTimeMs))
+	}
+	if m.Opened {
+		n += 3
 	}
 	n += len(m.unknownFields)
 	return n
@@ -4687,6 +4702,26 @@ func (m *Member) unmarshalVTDepth(dAtA []byte, dEpTh int) error {
 					break
 				}
 			}
+		case 37:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field Opened", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.Opened = bool(v != 0)
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
