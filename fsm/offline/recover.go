@@ -89,10 +89,10 @@ const serverDialTimeout = 2 * time.Second
 // repeat such changes if they were made after [Recovery.LastTime]. Changes that
 // had reached this node are kept, even if they were never acknowledged.
 //
-// Sessions continue. The cluster has a new ID, so it rejects the cursors that
-// clients have from the old cluster, and old nodes that return. An old node
-// rejects clients as long as it reaches the recovered node. It can join the new
-// cluster with an empty data directory.
+// Sessions continue, and cursors stay valid up to [Recovery.Applied]. The cluster
+// has a new ID, so it rejects later cursors, and old nodes that return. An old
+// node rejects clients as long as it reaches the recovered node. It can join the
+// new cluster with an empty data directory.
 //
 // If the log, the state or snapshots are corrupt or missing, Recover takes the
 // newest readable state and the log entries that follow it. lost must then also
@@ -143,13 +143,14 @@ func (r recoverer) createDir(ctx context.Context, d *datadir.Dir, unreadable []s
 		// The node corrects an unknown address when it starts.
 		addr:      nodeinfo.Server{ID: r.NodeID, Address: r.Address}.RaftAddress(),
 		copyState: func(stateDir string) error { return store.CopyDir(d.StateDir(), stateDir, unreadable...) },
-		fillState: func(f *store.FSM) (term uint64, err error) {
-			if err := replayLog(ctx, d, f); err != nil {
-				return 0, err
-			}
-			term, err = raftlog.Term(d.Log())
-			return term, r.addCorruption(err) // the term of the state is sufficient for a new cluster
-		},
+	}
+	c.fillState = func(f *store.FSM) (term uint64, err error) {
+		c.firstUncommitted = f.Applied() + 1
+		if err := replayLog(ctx, d, f); err != nil {
+			return 0, err
+		}
+		term, err = raftlog.Term(d.Log())
+		return term, r.addCorruption(err) // the term of the state is sufficient for a new cluster
 	}
 	return c.createDir(d.Path())
 }

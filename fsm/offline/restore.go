@@ -66,8 +66,9 @@ type RestoreOptions struct {
 
 	// replacesData lets the restore move the directory of the same node aside.
 	replacesData bool
-	// isComplete says that the restored state has every change of the old cluster.
-	isComplete bool
+	// isComplete reports whether the loaded state has every change of the old
+	// cluster. It may be nil.
+	isComplete func() bool
 }
 
 // takeTimeout limits how long a restore tries to take the bucket.
@@ -289,7 +290,10 @@ type newCluster struct {
 	nodeID, addr string
 	endSessions  bool // end all sessions of the old cluster
 	resetTime    bool // see RestoreOptions.ResetTime
-	isComplete   bool // see state.NewCluster
+
+	// state.NewCluster describes these two fields.
+	isComplete       func() bool // may be nil
+	firstUncommitted uint64
 
 	// copyState copies the files of the old state machine to stateDir, before
 	// the new state machine is opened there. It may be nil.
@@ -347,7 +351,9 @@ func (c *newCluster) fillDir(d *datadir.Dir) (err error) {
 		EndSessions: c.endSessions,
 		NowMS:       time.Now().UnixMilli(),
 		KeepTime:    !c.resetTime,
-		IsComplete:  c.isComplete,
+		IsComplete:  c.isComplete != nil && c.isComplete(),
+
+		FirstUncommitted: c.firstUncommitted,
 	}
 	stateTerm, err := restore.Reset(f, cluster, d.BootstrapNodes())
 	if err != nil {

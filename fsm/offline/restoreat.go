@@ -126,11 +126,13 @@ func restoreFrom(
 		return r, err
 	}
 
-	o.isComplete = timeMS == backup.Never && c.IsComplete(h)
+	var isComplete bool
+	o.isComplete = func() bool { return isComplete }
 	endSessions := timeMS != backup.Never
 	r.NewClusterID, err = restoreCluster(ctx, o, dir, ended, endSessions, func(f *store.FSM) error {
 		loaded, err := c.Load(ctx, f, timeMS)
 		r = Restored(loaded)
+		isComplete = timeMS == backup.Never && (c.IsComplete(h) || restore.IsComplete(ended, loaded, f))
 		return err
 	})
 	return r, err

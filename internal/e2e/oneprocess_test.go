@@ -500,13 +500,23 @@ func TestOneProcess_SinkGaps(t *testing.T) {
 			p.Restart()
 		}
 
+		killWithoutOption := func() {
+			p.Stop()
+			p.Options.Restore = false
+			p.Restart()
+			p.send(1)
+			time.Sleep(time.Minute)
+			p.Kill()
+			p.Options.Restore = true
+		}
+
 		for _, restore := range []func(){withOption, withTool} {
-			for want, stop := range []func(){p.Stop, p.Kill} {
+			for i, stop := range []func(){p.Stop, p.Kill, killWithoutOption} {
 				stop()
 				restore()
 				p.send(1)
 				time.Sleep(5 * time.Second)
-				assert.Equal(t, int32(want), gaps.Swap(0))
+				assert.Equal(t, []int32{0, 0, 1}[i], gaps.Swap(0))
 			}
 		}
 	}, withSinks(map[string]chat.Sink{"gaps": {Deliver: countGaps}}))

@@ -112,7 +112,9 @@ func (v *View) SinkEvents(s *Sink, after Position, limit int) (events []SinkEven
 	last = after
 	if stored := sinkPosition(s); stored.After(after) {
 		if s.GapTimeMs != 0 {
-			return []SinkEvent{v.newSinkEvent(stored, EventsSkipped, s.GapTimeMs)}, stored, v.err
+			gap := v.newSinkEvent(stored, EventsSkipped, s.GapTimeMs)
+			gap.Cursor = v.gapCursor(stored)
+			return []SinkEvent{gap}, stored, v.err
 		}
 		after = stored
 	}
@@ -178,7 +180,7 @@ func (v *View) CountDueSinkEvents(
 func (v *View) newSinkEvent(p Position, kind Kind, timeMS int64) SinkEvent {
 	return SinkEvent{
 		Event:  Event{Position: p, Kind: kind, TimeMS: timeMS},
-		Cursor: cursor.Cursor{Cluster: v.meta.ClusterId, Position: p},
+		Cursor: v.EventCursor(p),
 	}
 }
 

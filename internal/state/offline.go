@@ -25,11 +25,15 @@ type NewCluster struct {
 	// IsComplete says that the state has every change of the earlier cluster,
 	// so that sinks continue without a gap.
 	IsComplete bool
+	// FirstUncommitted is the first entry in the state that the earlier cluster
+	// may have replaced by another one, or 0 if all entries were committed.
+	FirstUncommitted uint64
 }
 
 // ResetForNewCluster turns the state into that of a new cluster. Use it only
 // for a state that has no raft log, such as a backup. The new cluster forgets
-// which servers were removed from the old cluster.
+// which servers were removed from the old cluster, and accepts its cursors up to
+// the last entry of the state.
 //
 // If a leader had a clock in the future, the log time is later than c.NowMS.
 // Unless c.KeepTime is set, c.NowMS then replaces the log time. In this case
@@ -66,6 +70,9 @@ func (s *State) ResetForNewCluster(c NewCluster) error {
 	}
 
 	if err := b.Delete(removedServersKey(), nil); err != nil {
+		return errors.Join(err, b.Close())
+	}
+	if err := s.addPredecessor(b, c); err != nil {
 		return errors.Join(err, b.Close())
 	}
 	if !c.IsComplete {

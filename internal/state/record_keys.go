@@ -247,6 +247,7 @@ const (
 	listLegalHolds     = 28 // rooms on a legal hold
 	listEdited         = 29 // rooms with a version of another sender's message that names an account as its editor
 	listKeptUntil      = 30 // kept messages, by the position of their last event
+	listPredecessors   = 31 // clusters from which restores have made this one; see event_cursor.go
 )
 
 func allListsPrefix(owner uint64) []byte         { return key(keyList, owner) }
@@ -373,6 +374,27 @@ func keptUntilBound(p Position) []byte {
 
 func keptUntilPrefix() []byte                       { return key(keyList, 0, listKeptUntil) }
 func parseKeptUntilKey(k []byte) (room, seq uint64) { return keyNumber(k, 4), lastNumber(k) }
+
+func predecessorKey(p predecessor) []byte {
+	var lossy uint64
+	if p.isLossy {
+		lossy = 1
+	}
+	return append(key(keyList, 0, listPredecessors, p.lastIndex, p.number, lossy), p.id...)
+}
+
+// predecessorBound returns the lower bound of the clusters that have an entry.
+func predecessorBound(index uint64) []byte { return key(keyList, 0, listPredecessors, index) }
+func predecessorPrefix() []byte            { return key(keyList, 0, listPredecessors) }
+
+func parsePredecessorKey(k []byte) predecessor {
+	return predecessor{
+		id:        string(k[1+5*8:]),
+		lastIndex: keyNumber(k, 2),
+		number:    keyNumber(k, 3),
+		isLossy:   keyNumber(k, 4) == 1,
+	}
+}
 
 func guestKey(loginMS int64, account uint64) []byte {
 	return key(keyList, 0, listGuests, uint64(loginMS), account)

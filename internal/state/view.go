@@ -31,6 +31,7 @@ type View struct {
 	ownerHasHidden bool
 	formerBots     map[uint64]bool // see wasBot
 	countCost      int             // of all unread counts so far; see limitCounts
+	lastOrigin     origin          // see EventCursor
 }
 
 // NewView returns a view of the committed state. It may be called while a batch

@@ -1183,7 +1183,7 @@ type Event_MessageAppended struct {
 type Event_SavedChanged struct {
 	// The caller has saved a message, or has removed one from the saved
 	// messages. Clients call ListSavedMessages again. Sinks do not receive this
-	// event, and a cluster below feature level 3 does not send it.
+	// event.
 	SavedChanged *SavedChanged `protobuf:"bytes,19,opt,name=saved_changed,json=savedChanged,proto3,oneof"`
 }
 

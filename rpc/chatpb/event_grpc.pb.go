@@ -37,6 +37,10 @@ const (
 // addresses of the servers of the cluster, as far as the node knows them.
 // Continue on one of these servers. As with ClusterService.GetStatus, guests and
 // callers over HTTP do not get the addresses.
+//
+// An interceptor of the application can drop the details of an error. So the
+// trailer "chat-reason-bin" of each failed gRPC stream repeats its code and its
+// details as a google.rpc.Status. Use it only if the code is the same.
 type EventServiceClient interface {
 	// Subscribe streams the events that concern the caller, in the order of the
 	// log. An event contains the changed object, such as a message or a member,
@@ -101,7 +105,7 @@ type EventServiceClient interface {
 	//
 	//   - BAD_CURSOR (INVALID_ARGUMENT): the cursor is malformed.
 	//   - OTHER_CLUSTER (FAILED_PRECONDITION): the cursor belongs to another
-	//     cluster.
+	//     cluster, or a restore has lost its position.
 	//   - LIMIT (RESOURCE_EXHAUSTED): on this node, the session already has 32
 	//     streams of this method, or the account has 64. The node may still count
 	//     a stream whose connection is broken, so a client that resumes should
@@ -244,6 +248,10 @@ func (c *eventServiceClient) SendSignal(ctx context.Context, in *SendSignalReque
 // addresses of the servers of the cluster, as far as the node knows them.
 // Continue on one of these servers. As with ClusterService.GetStatus, guests and
 // callers over HTTP do not get the addresses.
+//
+// An interceptor of the application can drop the details of an error. So the
+// trailer "chat-reason-bin" of each failed gRPC stream repeats its code and its
+// details as a google.rpc.Status. Use it only if the code is the same.
 type EventServiceServer interface {
 	// Subscribe streams the events that concern the caller, in the order of the
 	// log. An event contains the changed object, such as a message or a member,
@@ -308,7 +316,7 @@ type EventServiceServer interface {
 	//
 	//   - BAD_CURSOR (INVALID_ARGUMENT): the cursor is malformed.
 	//   - OTHER_CLUSTER (FAILED_PRECONDITION): the cursor belongs to another
-	//     cluster.
+	//     cluster, or a restore has lost its position.
 	//   - LIMIT (RESOURCE_EXHAUSTED): on this node, the session already has 32
 	//     streams of this method, or the account has 64. The node may still count
 	//     a stream whose connection is broken, so a client that resumes should

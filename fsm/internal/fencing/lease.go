@@ -271,10 +271,12 @@ func errInUse(l Lease) error {
 // This is the mutual exclusion of Fischer (Lamport, "A Fast Mutual Exclusion
 // Algorithm", 1987), because a bucket has no compare-and-swap.
 func Take(ctx context.Context, b bucket.Bucket, clusterID string, ended Lease) error {
-	return take(ctx, b, clusterID, ended, nil)
+	return TakeWithPromise(ctx, b, clusterID, ended, nil)
 }
 
-func take(ctx context.Context, b bucket.Bucket, clusterID string, ended Lease, promise *Promise) error {
+// TakeWithPromise is [Take] for a node that passes a promise on to its successor,
+// in case it stops before its first renewal.
+func TakeWithPromise(ctx context.Context, b bucket.Bucket, clusterID string, ended Lease, promise *Promise) error {
 	return grant(ctx, b, clusterID, func(l Lease) (Lease, bool) {
 		next := l.successor(clusterID)
 		next.Application = ended.Application

@@ -27,10 +27,16 @@ type LastShownFunc func(gatedTerm uint64, gatedUntil time.Time) (index uint64, i
 // lease was written.
 func (l Lease) IsUnused() bool { return l.Promise != nil && l.Promise.Shown == 0 }
 
+// HasPromised reports whether the owner has promised that a backup which reaches
+// an entry has each change that anybody has seen.
+func (l Lease) HasPromised(lastEntry uint64) bool {
+	return l.Promise != nil && l.Promise.Shown <= lastEntry
+}
+
 // TakeUnused is [Take] for a new, empty cluster that replaces one whose lease is
 // unused. The lease stays unused, because this start can fail, too.
 func TakeUnused(ctx context.Context, b bucket.Bucket, clusterID string, ended Lease) error {
-	return take(ctx, b, clusterID, ended, &Promise{})
+	return TakeWithPromise(ctx, b, clusterID, ended, &Promise{})
 }
 
 // nextPromise returns the promise for the lease that replaces previous, or nil.

@@ -124,7 +124,7 @@ func (r *Replica) LastShown(gatedTerm uint64, gatedUntil time.Time) (index uint6
 		return 0, false
 	}
 	if r.CheckShown() == nil {
-		return r.Applied(), true
+		return r.lastAppliedCommand(), true
 	}
 
 	for index = r.LastIndex(); index > 0; index-- {
@@ -150,6 +150,17 @@ func (r *Replica) LastShown(gatedTerm uint64, gatedUntil time.Time) (index uint6
 		}
 	}
 	return 0, true
+}
+
+// lastAppliedCommand is [Replica.Applied] without the changes of raft's
+// configuration at the end, which do not wait at the gate.
+func (r *Replica) lastAppliedCommand() uint64 {
+	index := r.Applied()
+	var stored raft.Log
+	for index > 1 && r.ReadEntry(index, &stored) == nil && stored.Type != raft.LogCommand {
+		index--
+	}
+	return index
 }
 
 func formsCluster(c *fsmpb.Command) bool { return c.Kind == fsmpb.Kind_KIND_FORM_CLUSTER }

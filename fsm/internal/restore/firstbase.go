@@ -85,7 +85,7 @@ func (b *takenBucket) renew(ctx context.Context) error {
 		return fmt.Errorf("%w: the lease now names cluster %q", chaterr.ErrBucketInUse, l.Cluster)
 	}
 
-	if err := fencing.Take(ctx, b.Bucket, b.clusterID, l); err != nil {
+	if err := fencing.TakeWithPromise(ctx, b.Bucket, b.clusterID, l, l.Promise); err != nil {
 		return err
 	}
 	b.takenAt = time.Now()

@@ -72,6 +72,7 @@ type Restorer struct {
 	dir    string        // has the state of the last Prepare
 
 	foundUnused bool // the last Prepare has loaded nothing; see isUnused
+	isComplete  bool // the prepared state has each change that the owner has shown
 
 	earlierRestoreMS int64        // when a restore has created the cluster of that state, or 0
 	completeSinceMS  atomic.Int64 // 0 unless Commit has lost no change
@@ -277,21 +278,17 @@ func (r *Restorer) load(ctx context.Context, c *Catalog) (err error) {
 		return err
 	}
 
+	r.isComplete = IsComplete(r.ended, r.result, f)
 	r.result.NewClusterID = nodeinfo.NewRestoredID(f.ClusterID())
 	self := raft.Server{ID: raft.ServerID(o.Dir.ServerID()), Address: raft.ServerAddress(o.Advertise)}
 	newCluster := state.NewCluster{
 		ID:         r.result.NewClusterID,
 		NowMS:      time.Now().UnixMilli(),
 		KeepTime:   true,
-		IsComplete: r.isComplete(),
+		IsComplete: r.isComplete,
 	}
 	_, err = Reset(f, newCluster, raft.Configuration{Servers: []raft.Server{self}})
 	return err
-}
-
-// isComplete reports whether the prepared state has every change of the owner.
-func (r *Restorer) isComplete() bool {
-	return r.ended.IsClean() && r.ended.Cluster == r.result.OldClusterID
 }
 
 // IsCompleteSince reports whether this process has restored its cluster, and no
@@ -349,14 +346,18 @@ func (r *Restorer) Commit(ctx context.Context, report func(string)) error {
 	}
 
 	level := zap.WarnLevel // changes may be lost
-	if r.isComplete() && len(result.Warnings)+len(result.Corruption) == 0 {
+	if r.isComplete && len(result.Warnings) == 0 {
 		level = zap.InfoLevel
+	}
+	// A promise does not cover a later run without the gate that has never reached
+	// the bucket. So the guard against reused numbers stays on after a crash.
+	if level == zap.InfoLevel && r.ended.IsClean() {
 		r.completeSinceMS.Store(r.earlierRestoreMS + 1)
 	}
 	o.Logger.Log(level, "restored the newest state from the bucket",
 		zap.String("from", result.OldClusterID), zap.String("cluster", result.NewClusterID),
-		zap.Time("last change", result.LastTime), zap.Bool("clean shutdown", r.isComplete()),
-		zap.Strings("warnings", append(result.Warnings, result.Corruption...)))
+		zap.Time("last change", result.LastTime), zap.Bool("clean shutdown", r.ended.IsClean()),
+		zap.Bool("complete", r.isComplete), zap.Strings("warnings", append(result.Warnings, result.Corruption...)))
 	return nil
 }
 
@@ -369,7 +370,12 @@ func (r *Restorer) take(ctx context.Context, ended fencing.Lease) error {
 	if err != nil {
 		return err
 	}
-	if err := fencing.Take(ctx, b, r.result.NewClusterID, ended); err != nil {
+
+	var promise *fencing.Promise
+	if r.isComplete {
+		promise = &fencing.Promise{Shown: r.result.LastEntry}
+	}
+	if err := fencing.TakeWithPromise(ctx, b, r.result.NewClusterID, ended, promise); err != nil {
 		return err
 	}
 

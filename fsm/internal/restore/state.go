@@ -12,6 +12,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"example.com/chat/fsm/internal/fencing"
 	"example.com/chat/fsm/internal/store"
 	"example.com/chat/internal/state"
 )
@@ -59,6 +60,20 @@ func (c *Catalog) Load(ctx context.Context, f *store.FSM, timeMS int64) (Result,
 		r.Corruption = append(r.Corruption, corruption.Error())
 	}
 	return r, nil
+}
+
+// IsComplete reports whether the state f, which [Catalog.Load] has filled with the
+// newest state, has each change that the owner of an ended lease has shown. That
+// is known after a clean shutdown, and after any end of a node that stores each
+// change in the bucket first.
+func IsComplete(ended fencing.Lease, r Result, f *store.FSM) bool {
+	if len(r.Corruption) > 0 {
+		return false
+	}
+
+	isClean := ended.IsClean() && ended.Cluster == r.OldClusterID
+	// Changes stop waiting for the bucket as soon as the backup is turned off.
+	return isClean || (ended.HasPromised(r.LastEntry) && f.BackupWindow().Duration > 0)
 }
 
 // ImportState fills an empty state from a backup.

@@ -134,7 +134,8 @@ func TestRestore_Routine(t *testing.T) {
 			second := ann.open(`<chat-room-list></chat-room-list><chat-popup></chat-popup><chat-admin></chat-admin>`,
 				pageOptions{profile: tab.profile()})
 			second.sees(".entry", "first")
-			second.run(`globalThis.raw = (async () => { for await (const _ of chat.events()); })().catch(reason);
+			second.run(`globalThis.raw = [];
+			  (async () => { for await (const e of chat.events()) if (e.kind.case == "message") raw.push(e.kind.value.text); })();
 			  await chat.rooms.listRooms({})`)
 
 			tab.openMenu("first", "Reply")
@@ -156,7 +157,7 @@ func TestRestore_Routine(t *testing.T) {
 			tab.sees("chat-unread >>> [part=badge]", "2")
 			second.sees(".entry", "live")
 			second.sees("chat-popup >>> [part=badge]", "2")
-			second.expect(`raw`, "OTHER_CLUSTER")
+			second.expect(`raw.toSorted()`, "live,missed,unsent")
 
 			tab.typeText("ft\n")
 			tab.hasOnce("a draft")

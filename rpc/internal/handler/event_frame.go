@@ -71,7 +71,7 @@ func (s *eventStream) convertEvents(v *state.View, events []state.Event) []*fram
 // a call. The result does not depend on the user of the stream. The view keeps
 // any error.
 func (s *eventStream) convertEvent(profiles *profileReader, source *state.Event) *frameEvent {
-	e := &frameEvent{source: source, event: toEvent(source, s.cursorAt(source.Position))}
+	e := &frameEvent{source: source, event: toEvent(source, profiles.view.EventCursor(source.Position).String())}
 
 	switch kind := e.event.Kind.(type) {
 	case *chatpb.Event_Message:

@@ -272,7 +272,7 @@ type eventStream struct {
 // setStartPosition sets s.position to the position of a cursor, or to the end
 // of the applied log if the cursor is empty. If the cursor is newer than the
 // state of this node, it waits for that state. It rejects the cursor of another
-// cluster, because that wait might never succeed.
+// cluster, unless a restore has kept that position.
 func (s *eventStream) setStartPosition(ctx context.Context, cursorText string) error {
 	if err := s.setPositionToNow(); err != nil || cursorText == "" {
 		return err
@@ -285,9 +285,8 @@ func (s *eventStream) setStartPosition(ctx context.Context, cursorText string) e
 	if err != nil {
 		return err
 	}
-	if c.Cluster != s.clusterID {
-		return fmt.Errorf("%w: the cursor belongs to cluster %q, and this is cluster %q",
-			chaterr.ErrOtherCluster, c.Cluster, s.clusterID)
+	if err := s.withView(func(v *state.View) error { return v.CheckCursor(c) }); err != nil {
+		return err
 	}
 
 	s.position = c.Position
@@ -679,7 +678,9 @@ func (s *eventStream) sendShared(ctx context.Context, events []*frameEvent) erro
 func (s *eventStream) sendEvents(ctx context.Context, events []*frameEvent) error {
 	events, rest := cutFrame(events)
 	for len(rest) > 0 {
-		if err := s.sendFrame(ctx, newFrame(events)); err != nil {
+		frame := newFrame(events)
+		frame.Cursor = s.cursorAt(events[len(events)-1].source.Position)
+		if err := s.sendFrame(ctx, frame); err != nil {
 			return err
 		}
 		events, rest = cutFrame(rest)
@@ -704,6 +705,8 @@ func (s *eventStream) sendFrame(ctx context.Context, frame *chatpb.SubscribeResp
 	return s.stream.Send(frame)
 }
 
+// cursorAt returns the cursor of a frame. Unlike the cursor of an event from
+// before a restore, it names the present cluster, which clients learn in this way.
 func (s *eventStream) cursorAt(p state.Position) string {
 	return cursor.Cursor{Cluster: s.clusterID, Position: p}.String()
 }

@@ -13,7 +13,14 @@ export function reject(reason, code = "permission_denied") {
   return Response.json(rejection, { status: 403 });
 }
 
-/** stream returns a response with one frame. Its method send adds another. */
+/** rejectStream is reject for a stream, whose error is its last frame. */
+export async function rejectStream(reason, code) {
+  const end = Buffer.from(JSON.stringify({ error: await reject(reason, code).json() }));
+  const body = Uint8Array.of(2, 0, 0, end.length >> 8, end.length & 255, ...end);
+  return new Response(body, { headers: { "Content-Type": "application/connect+proto" } });
+}
+
+/** stream returns a response with one frame. Its method send adds another, and fail breaks it. */
 export function stream(init) {
   let controller;
   const body = new ReadableStream({ start: (c) => (controller = c) });
@@ -22,7 +29,11 @@ export function stream(init) {
     controller.enqueue(Uint8Array.of(0, 0, 0, 0, frame.length, ...frame));
   };
   send(init);
-  return Object.assign(new Response(body, { headers: { "Content-Type": "application/connect+proto" } }), { send });
+  const fail = () => controller.error(new TypeError("network error"));
+  return Object.assign(new Response(body, { headers: { "Content-Type": "application/connect+proto" } }), {
+    send,
+    fail,
+  });
 }
 
 /** connect takes the handlers by the last part of the path. Other calls get an empty response. */

@@ -447,8 +447,8 @@ export class Client {
    * The subscription keeps the session that the client has at the time of this
    * call, even after a later login to another account. It throws an error when
    * that session ends, unless this client has replaced the session, for example
-   * with accounts.changePassword. After a restore of the cluster, it throws
-   * OTHER_CLUSTER, because its position is invalid. A Mirror continues.
+   * with accounts.changePassword. It continues after a restore of the cluster,
+   * and throws OTHER_CLUSTER only if the restore has lost its position.
    */
   events(o: EventOptions = {}): Subscription {
     const request = new SignalRequest((signals, isNewStream) =>

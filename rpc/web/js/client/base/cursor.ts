@@ -22,7 +22,7 @@ export const isSameCluster = (a: string, b: string): boolean => !a || !b || clus
 export const indexOf = (cursor: string): number => parse(cursor)[0];
 
 /**
- * isAfter reports whether cursor a is after cursor b. Both must be from the
+ * isAfter reports whether cursor a is after cursor b. Both must be valid in the
  * same cluster. Every other cursor is after the empty cursor.
  */
 export function isAfter(a: string, b: string): boolean {

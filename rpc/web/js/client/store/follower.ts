@@ -4,7 +4,7 @@ import type { Account, GetOwnAccountResponse, Presence } from "../../gen/raftcha
 import type { Event, Signal } from "../../gen/raftchat/v1/event_pb.ts";
 import { TargetSchema, type Message } from "../../gen/raftchat/v1/message_pb.ts";
 import { anySignal } from "../base/abort.ts";
-import { clusterOf } from "../base/cursor.ts";
+import { clusterOf, isAfter } from "../base/cursor.ts";
 import { ChatError, isRejectedByApplication, reason } from "../base/errors.ts";
 import { sleep } from "../base/sleep.ts";
 import { CheckpointTracker, hasMoved, hasSurvived, type Checkpoint } from "../transport/checkpoint.ts";
@@ -50,6 +50,7 @@ export class ClusterFollower {
   #keyRetries?: AbortController; // see retryStorageKey
 
   #events?: Subscription;
+  #position = ""; // up to which the listeners have received the events
   #tracker?: CheckpointTracker;
   #presences = new Map<string, Presence | undefined>();
   #connection: "connecting" | "live" | "lost" = "connecting";
@@ -120,6 +121,7 @@ export class ClusterFollower {
         await this.#followCluster();
       } catch (err) {
         if (reason(err) !== "OTHER_CLUSTER") throw err;
+        this.#position = ""; // The restore has lost it.
       }
       if (signal.aborted) return;
 
@@ -132,7 +134,7 @@ export class ClusterFollower {
   async #followCluster() {
     // A stream needs up to four round trips to open, so the rooms do not wait
     // for it. No change is missing, because the stream starts at the cursor of
-    // the first page, and everything else is read after that page.
+    // the first page or earlier, and everything else is read after that page.
     const page = this.#readFirstPage();
     const replaced = new AbortController();
     const load = async () => {
@@ -142,9 +144,12 @@ export class ClusterFollower {
     this.#parts.tasks.run(load).catch((err) => this.end(err));
 
     this.#events = this.#client.events({
-      cursor: page.then(({ cursor }) => cursor),
+      cursor: page.then(({ cursor }) => this.#resumeUpTo(cursor)),
       signal: anySignal(this.#closed.signal, replaced.signal),
-      onLive: (live) => this.#setLive(live),
+      onLive: (live) => {
+        this.#setLive(live);
+        if (live) void this.#parts.tasks.run(() => this.#checkCluster());
+      },
       onError: (err) => this.#setError(err),
       onSignal: (s) => this.#applySignal(s),
       onStream: () => void this.#reloadMarkers(),
@@ -152,9 +157,37 @@ export class ClusterFollower {
     this.#events.watchPresence(this.#presences.keys());
 
     for await (const event of this.#events) {
-      await this.#parts.tasks.run(() => this.#apply(event));
+      const isNew = isAfter(event.cursor, (await page).cursor);
+      const isCurrent = await this.#parts.tasks.run(async () => {
+        if (!this.#checkCluster()) return false;
+        if (isNew) await this.#apply(event);
+        return true;
+      });
+      if (!isCurrent) return;
+
+      this.#position = event.cursor;
       this.#parts.store.notify(event);
     }
+  }
+
+  /**
+   * #resumeUpTo returns the cursor of a new subscription, given that of the first
+   * page. After a restore, the listeners still need the events before that page.
+   */
+  #resumeUpTo(pageCursor: string): string {
+    if (!this.#position || isAfter(this.#position, pageCursor)) this.#position = pageCursor;
+    return this.#position;
+  }
+
+  /**
+   * #checkCluster reports whether the frames come from the cluster of the copy,
+   * and otherwise starts a reload. A subscription continues after a restore, but
+   * the copy may hold messages that were newer than its cursor, and are lost.
+   */
+  #checkCluster(): boolean {
+    const isSame = this.#transport.session.cluster === this.checkpoint?.cluster;
+    if (!isSame) this.#tracker?.replaced.abort();
+    return isSame;
   }
 
   /**

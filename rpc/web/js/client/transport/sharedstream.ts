@@ -62,20 +62,21 @@ export async function* subscribeShared(
       }
 
       // After a restore, only a node knows which tab has the outdated cursor.
-      const isComparable = isSameCluster(frame.cursor, position);
-      const start = after || frame.cursor;
-      if (position && (!isComparable || isAfter(start, position))) {
+      const isComparable = () => position === after || isSameCluster(frame.cursor, position);
+      const isBehind = () => isComparable() && isAfter(after || frame.cursor, position);
+      if (position && (!isComparable() || isBehind())) {
         for await (const missing of subscribe({ ...o, cursor: position, request: new SignalRequest() })) {
           yield missing;
           position = missing.cursor;
-          if (!isComparable || !isAfter(start, position)) break;
+          if (!isBehind()) break;
         }
       }
-      if (!isComparable) continue;
+      if (!isComparable()) continue;
 
       if (position && position !== after) frame.events = frame.events.filter((e) => isAfter(e.cursor, position));
       yield frame;
-      if (isAfter(frame.cursor, position)) position = frame.cursor;
+      if (!isAfter(position, frame.cursor)) position = frame.cursor;
+      stream.enterCluster(position);
     }
   } finally {
     stream.close();
@@ -157,6 +158,14 @@ export class SharedStream {
     globalThis.addEventListener("pagehide", () => this.#left.abort(), listeners);
     globalThis.addEventListener("pageshow", restart, listeners);
     this.#start();
+  }
+
+  /**
+   * enterCluster takes a cursor that a node has accepted. After a restore, this tab
+   * then continues the connection from there, and not from the old cluster.
+   */
+  enterCluster(cursor: string) {
+    if (!isSameCluster(cursor, this.#received)) this.#received = cursor;
   }
 
   close() {

@@ -596,7 +596,7 @@ export type Event = Message<"raftchat.v1.Event"> & {
     /**
      * The caller has saved a message, or has removed one from the saved
      * messages. Clients call ListSavedMessages again. Sinks do not receive this
-     * event, and a cluster below feature level 3 does not send it.
+     * event.
      *
      * @generated from field: raftchat.v1.SavedChanged saved_changed = 19;
      */
@@ -983,6 +983,10 @@ export const MessagesHiddenSchema: GenMessage<MessagesHidden> = /*@__PURE__*/
  * Continue on one of these servers. As with ClusterService.GetStatus, guests and
  * callers over HTTP do not get the addresses.
  *
+ * An interceptor of the application can drop the details of an error. So the
+ * trailer "chat-reason-bin" of each failed gRPC stream repeats its code and its
+ * details as a google.rpc.Status. Use it only if the code is the same.
+ *
  * @generated from service raftchat.v1.EventService
  */
 export const EventService: GenService<{
@@ -1050,7 +1054,7 @@ export const EventService: GenService<{
    *
    *   - BAD_CURSOR (INVALID_ARGUMENT): the cursor is malformed.
    *   - OTHER_CLUSTER (FAILED_PRECONDITION): the cursor belongs to another
-   *     cluster.
+   *     cluster, or a restore has lost its position.
    *   - LIMIT (RESOURCE_EXHAUSTED): on this node, the session already has 32
    *     streams of this method, or the account has 64. The node may still count
    *     a stream whose connection is broken, so a client that resumes should
