@@ -219,6 +219,7 @@ func NewMachine(o Options) *Machine {
 		Application:   fencing.FindApplication(o.Peers.Tunnels.Options().Cluster),
 		UploadReserve: func(total uint64) uint64 { return maintenance.UploadReserve(total, o.MinFreeDisk) },
 		LastShown:     raft.LastShown,
+		Upgrade:       dir.Upgrade,
 	})
 	jobs := maintenance.New(maintenance.Options{
 		Replica:           raft,
@@ -360,6 +361,9 @@ func (m *Machine) NewMembership(o membership.Options) *membership.Membership {
 	o.LeaderBackup = m.Backup.Follow
 	o.Places = m.Bucket.SetPlaces
 	o.Lease = m.Bucket.LeaseStatus
+	o.Upgrade = m.Dir
+	o.CommandTime = m.Replica.Now
+	o.ConfirmedTime = m.Replica.ExpiryTime
 
 	members := membership.New(o)
 	m.Replica.OnElected(members.HandleElection)
@@ -373,6 +377,10 @@ func (m *Machine) NewMembership(o membership.Options) *membership.Membership {
 func (m *Machine) Start(check func(servers int) error) error {
 	m.storage.onFault.Store(new(m.Replica.HandleFSMFault))
 	if err := m.State.Err(); err != nil {
+		return err
+	}
+
+	if err := m.Dir.CheckUpgrade(m.State.MaxLevel()); err != nil {
 		return err
 	}
 
@@ -433,6 +441,9 @@ func (m *Machine) Close() error {
 	m.Keys.Wait()
 
 	if err != nil || !m.recordsStop || m.Err() != nil {
+		return err
+	}
+	if err := m.Dir.ConfirmUpgrade(); err != nil {
 		return err
 	}
 	return m.Dir.RecordStop(max(m.State.Applied(), m.appliedBefore))

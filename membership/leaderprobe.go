@@ -38,6 +38,7 @@ func (m *Membership) probeLeaderLoop() {
 				m.progress.record(info.Applied)
 				m.recordCopyProgress(info.Applied)
 				m.recordReport(leader, info.Contacts)
+				m.followPeriod(info)
 			}
 			if err == nil && m.options.LeaderBackup != nil {
 				m.options.LeaderBackup(info.Backup)

@@ -173,6 +173,8 @@ type ClusterStatus struct {
 	// Until the cluster rises to it, the upgrade can be rolled back. Only the
 	// leader knows it, and it is 0 while a voter is down.
 	PendingLevel uint32 `protobuf:"varint,17,opt,name=pending_level,json=pendingLevel,proto3" json:"pending_level,omitempty"`
+	// When the cluster rises to pending_level by itself. Unset if it is not known.
+	PendingLevelTime *timestamppb.Timestamp `protobuf:"bytes,18,opt,name=pending_level_time,json=pendingLevelTime,proto3" json:"pending_level_time,omitempty"`
 	// The number of servers that vote.
 	Voters int32 `protobuf:"varint,12,opt,name=voters,proto3" json:"voters,omitempty"`
 	// The number of further voters that may fail before the cluster stops
@@ -301,6 +303,13 @@ func (x *ClusterStatus) GetPendingLevel() uint32 {
 		return x.PendingLevel
 	}
 	return 0
+}
+
+func (x *ClusterStatus) GetPendingLevelTime() *timestamppb.Timestamp {
+	if x != nil {
+		return x.PendingLevelTime
+	}
+	return nil
 }
 
 func (x *ClusterStatus) GetVoters() int32 {
@@ -1214,7 +1223,7 @@ var File_raftchat_admin_v1_cluster_proto protoreflect.FileDescriptor
 
 const file_raftchat_admin_v1_cluster_proto_rawDesc = "" +
 	"\n" +
-	"\x1fraftchat/admin/v1/cluster.proto\x12\x11raftchat.admin.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x19raftchat/v1/cluster.proto\x1a\x18raftchat/v1/method.proto\"\xea\x04\n" +
+	"\x1fraftchat/admin/v1/cluster.proto\x12\x11raftchat.admin.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x19raftchat/v1/cluster.proto\x1a\x18raftchat/v1/method.proto\"\xb4\x05\n" +
 	"\rClusterStatus\x12\x17\n" +
 	"\anode_id\x18\x01 \x01(\tR\x06nodeId\x12\x1d\n" +
 	"\n" +
@@ -1229,7 +1238,8 @@ const file_raftchat_admin_v1_cluster_proto_rawDesc = "" +
 	"\x0everified_index\x18\n" +
 	" \x01(\x04R\rverifiedIndex\x12\x14\n" +
 	"\x05level\x18\v \x01(\rR\x05level\x12#\n" +
-	"\rpending_level\x18\x11 \x01(\rR\fpendingLevel\x12\x16\n" +
+	"\rpending_level\x18\x11 \x01(\rR\fpendingLevel\x12H\n" +
+	"\x12pending_level_time\x18\x12 \x01(\v2\x1a.google.protobuf.TimestampR\x10pendingLevelTime\x12\x16\n" +
 	"\x06voters\x18\f \x01(\x05R\x06voters\x12-\n" +
 	"\x12failures_tolerated\x18\r \x01(\x05R\x11failuresTolerated\x123\n" +
 	"\aservers\x18\x0e \x03(\v2\x19.raftchat.admin.v1.ServerR\aservers\x126\n" +
@@ -1342,41 +1352,42 @@ var file_raftchat_admin_v1_cluster_proto_goTypes = []any{
 	(*RaiseLevelRequest)(nil),          // 17: raftchat.admin.v1.RaiseLevelRequest
 	(*RaiseLevelResponse)(nil),         // 18: raftchat.admin.v1.RaiseLevelResponse
 	(chatpb.Role)(0),                   // 19: raftchat.v1.Role
-	(*durationpb.Duration)(nil),        // 20: google.protobuf.Duration
-	(*timestamppb.Timestamp)(nil),      // 21: google.protobuf.Timestamp
+	(*timestamppb.Timestamp)(nil),      // 20: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),        // 21: google.protobuf.Duration
 }
 var file_raftchat_admin_v1_cluster_proto_depIdxs = []int32{
 	19, // 0: raftchat.admin.v1.ClusterStatus.role:type_name -> raftchat.v1.Role
-	4,  // 1: raftchat.admin.v1.ClusterStatus.servers:type_name -> raftchat.admin.v1.Server
-	5,  // 2: raftchat.admin.v1.ClusterStatus.findings:type_name -> raftchat.admin.v1.Finding
-	3,  // 3: raftchat.admin.v1.ClusterStatus.backup:type_name -> raftchat.admin.v1.BackupStatus
-	20, // 4: raftchat.admin.v1.BackupStatus.window:type_name -> google.protobuf.Duration
-	20, // 5: raftchat.admin.v1.BackupStatus.age:type_name -> google.protobuf.Duration
-	21, // 6: raftchat.admin.v1.BackupStatus.oldest_time:type_name -> google.protobuf.Timestamp
-	21, // 7: raftchat.admin.v1.BackupStatus.read_back_time:type_name -> google.protobuf.Timestamp
-	0,  // 8: raftchat.admin.v1.Server.role:type_name -> raftchat.admin.v1.ServerRole
-	21, // 9: raftchat.admin.v1.Server.last_response_time:type_name -> google.protobuf.Timestamp
-	1,  // 10: raftchat.admin.v1.Step.action:type_name -> raftchat.admin.v1.StepAction
-	2,  // 11: raftchat.admin.v1.GetStatusResponse.status:type_name -> raftchat.admin.v1.ClusterStatus
-	2,  // 12: raftchat.admin.v1.DiagnoseResponse.status:type_name -> raftchat.admin.v1.ClusterStatus
-	6,  // 13: raftchat.admin.v1.RemoveServersResponse.steps:type_name -> raftchat.admin.v1.Step
-	7,  // 14: raftchat.admin.v1.ClusterService.GetStatus:input_type -> raftchat.admin.v1.GetStatusRequest
-	9,  // 15: raftchat.admin.v1.ClusterService.Diagnose:input_type -> raftchat.admin.v1.DiagnoseRequest
-	11, // 16: raftchat.admin.v1.ClusterService.RemoveServers:input_type -> raftchat.admin.v1.RemoveServersRequest
-	13, // 17: raftchat.admin.v1.ClusterService.KeepServers:input_type -> raftchat.admin.v1.KeepServersRequest
-	15, // 18: raftchat.admin.v1.ClusterService.TransferLeadership:input_type -> raftchat.admin.v1.TransferLeadershipRequest
-	17, // 19: raftchat.admin.v1.ClusterService.RaiseLevel:input_type -> raftchat.admin.v1.RaiseLevelRequest
-	8,  // 20: raftchat.admin.v1.ClusterService.GetStatus:output_type -> raftchat.admin.v1.GetStatusResponse
-	10, // 21: raftchat.admin.v1.ClusterService.Diagnose:output_type -> raftchat.admin.v1.DiagnoseResponse
-	12, // 22: raftchat.admin.v1.ClusterService.RemoveServers:output_type -> raftchat.admin.v1.RemoveServersResponse
-	14, // 23: raftchat.admin.v1.ClusterService.KeepServers:output_type -> raftchat.admin.v1.KeepServersResponse
-	16, // 24: raftchat.admin.v1.ClusterService.TransferLeadership:output_type -> raftchat.admin.v1.TransferLeadershipResponse
-	18, // 25: raftchat.admin.v1.ClusterService.RaiseLevel:output_type -> raftchat.admin.v1.RaiseLevelResponse
-	20, // [20:26] is the sub-list for method output_type
-	14, // [14:20] is the sub-list for method input_type
-	14, // [14:14] is the sub-list for extension type_name
-	14, // [14:14] is the sub-list for extension extendee
-	0,  // [0:14] is the sub-list for field type_name
+	20, // 1: raftchat.admin.v1.ClusterStatus.pending_level_time:type_name -> google.protobuf.Timestamp
+	4,  // 2: raftchat.admin.v1.ClusterStatus.servers:type_name -> raftchat.admin.v1.Server
+	5,  // 3: raftchat.admin.v1.ClusterStatus.findings:type_name -> raftchat.admin.v1.Finding
+	3,  // 4: raftchat.admin.v1.ClusterStatus.backup:type_name -> raftchat.admin.v1.BackupStatus
+	21, // 5: raftchat.admin.v1.BackupStatus.window:type_name -> google.protobuf.Duration
+	21, // 6: raftchat.admin.v1.BackupStatus.age:type_name -> google.protobuf.Duration
+	20, // 7: raftchat.admin.v1.BackupStatus.oldest_time:type_name -> google.protobuf.Timestamp
+	20, // 8: raftchat.admin.v1.BackupStatus.read_back_time:type_name -> google.protobuf.Timestamp
+	0,  // 9: raftchat.admin.v1.Server.role:type_name -> raftchat.admin.v1.ServerRole
+	20, // 10: raftchat.admin.v1.Server.last_response_time:type_name -> google.protobuf.Timestamp
+	1,  // 11: raftchat.admin.v1.Step.action:type_name -> raftchat.admin.v1.StepAction
+	2,  // 12: raftchat.admin.v1.GetStatusResponse.status:type_name -> raftchat.admin.v1.ClusterStatus
+	2,  // 13: raftchat.admin.v1.DiagnoseResponse.status:type_name -> raftchat.admin.v1.ClusterStatus
+	6,  // 14: raftchat.admin.v1.RemoveServersResponse.steps:type_name -> raftchat.admin.v1.Step
+	7,  // 15: raftchat.admin.v1.ClusterService.GetStatus:input_type -> raftchat.admin.v1.GetStatusRequest
+	9,  // 16: raftchat.admin.v1.ClusterService.Diagnose:input_type -> raftchat.admin.v1.DiagnoseRequest
+	11, // 17: raftchat.admin.v1.ClusterService.RemoveServers:input_type -> raftchat.admin.v1.RemoveServersRequest
+	13, // 18: raftchat.admin.v1.ClusterService.KeepServers:input_type -> raftchat.admin.v1.KeepServersRequest
+	15, // 19: raftchat.admin.v1.ClusterService.TransferLeadership:input_type -> raftchat.admin.v1.TransferLeadershipRequest
+	17, // 20: raftchat.admin.v1.ClusterService.RaiseLevel:input_type -> raftchat.admin.v1.RaiseLevelRequest
+	8,  // 21: raftchat.admin.v1.ClusterService.GetStatus:output_type -> raftchat.admin.v1.GetStatusResponse
+	10, // 22: raftchat.admin.v1.ClusterService.Diagnose:output_type -> raftchat.admin.v1.DiagnoseResponse
+	12, // 23: raftchat.admin.v1.ClusterService.RemoveServers:output_type -> raftchat.admin.v1.RemoveServersResponse
+	14, // 24: raftchat.admin.v1.ClusterService.KeepServers:output_type -> raftchat.admin.v1.KeepServersResponse
+	16, // 25: raftchat.admin.v1.ClusterService.TransferLeadership:output_type -> raftchat.admin.v1.TransferLeadershipResponse
+	18, // 26: raftchat.admin.v1.ClusterService.RaiseLevel:output_type -> raftchat.admin.v1.RaiseLevelResponse
+	21, // [21:27] is the sub-list for method output_type
+	15, // [15:21] is the sub-list for method input_type
+	15, // [15:15] is the sub-list for extension type_name
+	15, // [15:15] is the sub-list for extension extendee
+	0,  // [0:15] is the sub-list for field type_name
 }
 
 func init() { file_raftchat_admin_v1_cluster_proto_init() }

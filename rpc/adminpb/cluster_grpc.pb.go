@@ -87,8 +87,8 @@ type ClusterServiceClient interface {
 	TransferLeadership(ctx context.Context, in *TransferLeadershipRequest, opts ...grpc.CallOption) (*TransferLeadershipResponse, error)
 	// RaiseLevel raises the feature level of the cluster after an upgrade, usually
 	// to ClusterStatus.pending_level. Versions that do not support the level can
-	// then no longer run the cluster. Without this call, the level rises when a
-	// call first uses a new feature.
+	// then no longer run the cluster. Without this call, the level rises after
+	// three days, or when a call first uses a new feature.
 	//
 	// Reasons, after which nothing has changed:
 	//
@@ -228,8 +228,8 @@ type ClusterServiceServer interface {
 	TransferLeadership(context.Context, *TransferLeadershipRequest) (*TransferLeadershipResponse, error)
 	// RaiseLevel raises the feature level of the cluster after an upgrade, usually
 	// to ClusterStatus.pending_level. Versions that do not support the level can
-	// then no longer run the cluster. Without this call, the level rises when a
-	// call first uses a new feature.
+	// then no longer run the cluster. Without this call, the level rises after
+	// three days, or when a call first uses a new feature.
 	//
 	// Reasons, after which nothing has changed:
 	//

@@ -113,7 +113,8 @@ tags:
 
         - "chat-index: N" makes a call linearizable if the node lacks log entry N.
           To see its own changes on all nodes, a client sends the largest
-          "chat-index" that it has received in a response header.
+          "chat-index" that it has received in a response header. The index is in
+          the trailer if an interceptor has sent the header early.
         - "chat-consistency: linearizable" makes the call see everything that any
           node has acknowledged before.
         - "chat-consistency: local" makes the node ignore "chat-index".
@@ -227,6 +228,10 @@ tags:
       addresses of the servers of the cluster, as far as the node knows them.
       Continue on one of these servers. As with ClusterService.GetStatus, guests and
       callers over HTTP do not get the addresses.
+
+      An interceptor of the application can drop the details of an error. So the
+      trailer "chat-reason-bin" of each failed gRPC stream repeats its code and its
+      details as a google.rpc.Status. Use it only if the code is the same.
   - name: FileService
     description: |-
       FileService stores the files of attachments and avatars in the bucket of the
@@ -2373,7 +2378,7 @@ paths:
       summary: |-
         SetRecordKeeping decides whether any room, also a direct room, keeps the
         earlier versions of its messages, and whether it is on a legal hold. Both
-        also apply to its threads. The call needs feature level 3.
+        also apply to its threads.
       description: |-
         With keep_versions, each edit and each deletion keeps what it replaces,
         including files, for HostService.ReadVersions and for exports. The room

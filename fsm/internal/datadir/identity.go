@@ -43,6 +43,8 @@ type Identity struct {
 	LeaderSeenMS  int64  `json:"leader_seen_ms,omitempty"`  // see Dir.LeaderSeenMS
 	Outdated      bool   `json:"outdated,omitempty"`        // see Dir.MarkOutdated
 	StoppedAt     uint64 `json:"stopped_at,omitempty"`      // see Dir.RecordStop
+
+	Upgrade upgradeEntry `json:"upgrade,omitzero"` // see Dir.Upgrade
 }
 
 // serverEntry is a node that has formed the cluster, as it was at that time.

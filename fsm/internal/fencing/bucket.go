@@ -27,8 +27,8 @@ import (
 	"example.com/chat/membership/cluster"
 )
 
-// Options configure a [Bucket]. All fields are required, except for Bucket and
-// LastShown.
+// Options configure a [Bucket]. All fields are required, except for Bucket,
+// LastShown and Upgrade.
 type Options struct {
 	// Bucket is the application's bucket, or nil if there is none.
 	Bucket bucket.Bucket
@@ -44,6 +44,8 @@ type Options struct {
 	UploadReserve func(total uint64) uint64
 	// LastShown is for the [Promise] of a node with Options.Restore.
 	LastShown LastShownFunc
+	// Upgrade returns [Lease.Upgrade].
+	Upgrade func() nodeinfo.Upgrade
 
 	Replica Replica
 	Logger  *zap.Logger

@@ -93,6 +93,9 @@ type Lease struct {
 	// Promise is nil unless the owner is a single server whose changes wait for the
 	// bucket. A version that lacks the field drops it, and so promises nothing.
 	Promise *Promise `json:"promise,omitempty"`
+	// Upgrade lets a restore continue the rollback period of the owner. An older
+	// version drops the field, and so begins that period again.
+	Upgrade nodeinfo.Upgrade `json:"upgrade,omitzero"`
 	// Released is true if the last writer has shut down; see [Lease.IsClean].
 	Released bool `json:"released,omitempty"`
 }
@@ -158,6 +161,7 @@ func (l Lease) mayHaveForgotten(clusterID string) bool {
 // successor returns the lease with which a cluster takes over from l.
 func (l Lease) successor(clusterID string) Lease {
 	next := Lease{Cluster: clusterID, Application: l.Application, Generation: rand.Text(), TakenFrom: l.Generation}
+	next.Upgrade = l.Upgrade
 	if l.knows(clusterID) || l.mayHaveForgotten(clusterID) {
 		owners := slices.DeleteFunc(l.owners(), func(id string) bool { return id == clusterID })
 		next.Replaced = owners[max(len(owners)-maxReplaced, 0):]

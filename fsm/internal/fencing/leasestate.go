@@ -480,6 +480,9 @@ func (b *Bucket) write(ctx context.Context, previous, l Lease, now time.Time, is
 	l.Application = new(b.options.Application)
 	l.Applied = b.appliedPosition(l.Applied)
 	l.Promise = b.nextPromise(previous, l)
+	if b.options.Upgrade != nil {
+		l.Upgrade = b.options.Upgrade()
+	}
 	if backup := b.backup(); backup.Window == 0 {
 		l.Entry = 0
 		l.Complete = time.Time{}

@@ -340,6 +340,10 @@ func (r *Restorer) Commit(ctx context.Context, report func(string)) error {
 		return explain(err)
 	}
 
+	if err := o.Dir.SetSupportedSince(o.MaxLevel, ended.Upgrade.SinceFor(o.MaxLevel)); err != nil {
+		return err
+	}
+
 	self := nodeinfo.Info{ID: o.NodeID, Address: o.Advertise, ServerID: o.Dir.ServerID()}
 	if err := o.Adopt(nodeinfo.Cluster{ID: result.NewClusterID, Servers: []nodeinfo.Info{self}}); err != nil {
 		return err

@@ -42,10 +42,11 @@ const indexTime = 15 * time.Second
 //   - Each version restores the other's backups, and no node logs an error.
 //
 // Until then, it uses no new feature, which would end the rollback. If the work
-// tree has a higher feature level, the test finally raises the level. A new rule
-// must then take effect, and the old version must reject the data directory.
+// tree has a higher feature level, the status must name a date three days after
+// the last upgrade. The test finally raises the level, and the old version must
+// then reject the data directory.
 //
-//	make release-upgrade FROM=ffd299c8
+//	make release-upgrade FROM=cedade1b
 func TestUpgrade(t *testing.T) {
 	needBrowser(t)
 	older := buildVersion(t, "old", extractRevision(t, *fromRevision))
@@ -88,7 +89,8 @@ type upgradeTest struct {
 	senders []*goSender
 	tabs    *upgradeTabs
 
-	firstMixed sync.Once // opens the pages of the new version
+	lastDeployment time.Time // its start
+	firstMixed     sync.Once // opens the pages of the new version
 }
 
 // startSenders starts a Go client of each version, with a new user.
@@ -124,14 +126,12 @@ func (u *upgradeTest) checkContinuousBackup(versions ...*version) {
 // completeUpgrade is the section "Complete the upgrade" of the guide.
 func (u *upgradeTest) completeUpgrade(level int, older, newer *version) {
 	u.t.Log("==== feature level", level)
-	if s := u.fleet.status(); s.Level < 3 {
-		assert.NotZero(u.t, s.WaitingProtections)
-		assert.False(u.t, u.erasesAfterDeletion(newer, "earlyleaver"), "before level 3")
-	}
+	since := u.fleet.status().PendingLevelTime.Add(-72 * time.Hour)
+	assert.True(u.t, since.After(u.lastDeployment) && since.Before(time.Now()), "the period has begun at %v", since)
 
 	u.fleet.runTool(newer, "raise-level", fmt.Sprint(level), "--yes")
 	assert.Equal(u.t, level, u.fleet.status().Level)
-	assert.Zero(u.t, u.fleet.status().WaitingProtections)
+	assert.Zero(u.t, u.fleet.status().PendingLevelTime)
 	assert.True(u.t, u.erasesAfterDeletion(newer, "lateleaver"), "at level %d", level)
 	waitForConsistencyCheck := u.fleet.expectConsistencyCheck()
 	u.check()
@@ -149,8 +149,8 @@ func (u *upgradeTest) completeUpgrade(level int, older, newer *version) {
 	waitForConsistencyCheck()
 }
 
-// erasesAfterDeletion reports whether a rule of level 3 applies: an operator can
-// erase the messages of a new user whose account is already deleted.
+// erasesAfterDeletion reports whether an operator can erase the messages of a
+// new user whose account is already deleted.
 func (u *upgradeTest) erasesAfterDeletion(v *version, name string) bool {
 	ctx := u.t.Context()
 	reader := u.fleet.register(name + "friend")
@@ -173,6 +173,7 @@ func (u *upgradeTest) erasesAfterDeletion(v *version, name string) bool {
 // replaceNodes.
 func (u *upgradeTest) deploy(name string, from, to *version, move func(from, to *version)) {
 	u.t.Log("====", name)
+	u.lastDeployment = time.Now()
 	u.checkBackupFile(from, to)
 
 	waitForErasure := u.corpus.eraseUser()

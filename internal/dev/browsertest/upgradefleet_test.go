@@ -154,13 +154,13 @@ func (f *fleet) toolArgs(args ...string) []string {
 
 // fleetStatus is the output of the tool status.
 type fleetStatus struct {
-	Leader             string
-	Level              int
-	PendingLevel       int   `json:"pending_level"`
-	WaitingProtections []any `json:"waiting_protections"`
-	FailuresTolerated  int   `json:"failures_tolerated"`
-	Servers            []fleetServer
-	Backup             struct {
+	Leader            string
+	Level             int
+	PendingLevel      int       `json:"pending_level"`
+	PendingLevelTime  time.Time `json:"pending_level_time"`
+	FailuresTolerated int       `json:"failures_tolerated"`
+	Servers           []fleetServer
+	Backup            struct {
 		AgeSeconds float64 `json:"age_seconds"`
 	}
 }

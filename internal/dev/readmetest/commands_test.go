@@ -31,7 +31,7 @@ var notRun = map[string]string{
 	"go build ./examples/standalone": "below, once for all",
 
 	"./standalone admin update-settings --backup-window 30d": "checkSettings of examples/standalone, which has a bucket",
-	"./standalone raise-level 3 --yes":                       "TestUpgrade of internal/dev/browsertest; a new cluster has level 3 already",
+	"./standalone raise-level 4 --yes":                       "TestUpgrade of internal/dev/browsertest; a new cluster has level 4 already",
 }
 
 // shell runs the commands of a document with a program that was built once, in

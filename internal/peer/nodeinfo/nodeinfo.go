@@ -121,6 +121,10 @@ type Info struct {
 
 	// Lease is what the node knows about the lease of the bucket.
 	Lease Lease `json:"-"`
+
+	// SupportedSince is the time since which all servers have supported Level, as
+	// far as the node knows. It is zero unless the cluster waits to rise to Level.
+	SupportedSince time.Time `json:"-"`
 }
 
 // Contact is what followers learn from the leader about a voter, so that the

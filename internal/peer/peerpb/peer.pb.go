@@ -1201,9 +1201,12 @@ type Node struct {
 	// since 1970. 0 if it has read none.
 	LeaseTimeMs int64 `protobuf:"varint,29,opt,name=lease_time_ms,json=leaseTimeMs,proto3" json:"lease_time_ms,omitempty"`
 	// True while a non-voter copies the data, and makes progress.
-	Copying       bool `protobuf:"varint,30,opt,name=copying,proto3" json:"copying,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Copying bool `protobuf:"varint,30,opt,name=copying,proto3" json:"copying,omitempty"`
+	// Since when all servers have supported the node's level, in milliseconds since
+	// 1970. 0 unless the cluster waits to rise to that level.
+	SupportedSinceMs int64 `protobuf:"varint,31,opt,name=supported_since_ms,json=supportedSinceMs,proto3" json:"supported_since_ms,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *Node) Reset() {
@@ -1444,6 +1447,13 @@ func (x *Node) GetCopying() bool {
 		return x.Copying
 	}
 	return false
+}
+
+func (x *Node) GetSupportedSinceMs() int64 {
+	if x != nil {
+		return x.SupportedSinceMs
+	}
+	return 0
 }
 
 // VoterContact is what the leader knows about a server from its calls.
@@ -1896,7 +1906,7 @@ const file_raftchat_peer_v1_peer_proto_rawDesc = "" +
 	"\fProbeRequest\x12\x18\n" +
 	"\apadding\x18\x01 \x01(\fR\apadding\";\n" +
 	"\rProbeResponse\x12*\n" +
-	"\x04node\x18\x01 \x01(\v2\x16.raftchat.peer.v1.NodeR\x04node\"\x9e\a\n" +
+	"\x04node\x18\x01 \x01(\v2\x16.raftchat.peer.v1.NodeR\x04node\"\xcc\a\n" +
 	"\x04Node\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\x12\x1b\n" +
@@ -1932,7 +1942,8 @@ const file_raftchat_peer_v1_peer_proto_rawDesc = "" +
 	"\bcontacts\x18\x1b \x03(\v2\x1e.raftchat.peer.v1.VoterContactR\bcontacts\x12#\n" +
 	"\rlease_overdue\x18\x1c \x01(\bR\fleaseOverdue\x12\"\n" +
 	"\rlease_time_ms\x18\x1d \x01(\x03R\vleaseTimeMs\x12\x18\n" +
-	"\acopying\x18\x1e \x01(\bR\acopying\"j\n" +
+	"\acopying\x18\x1e \x01(\bR\acopying\x12,\n" +
+	"\x12supported_since_ms\x18\x1f \x01(\x03R\x10supportedSinceMs\"j\n" +
 	"\fVoterContact\x12\x1b\n" +
 	"\tserver_id\x18\x01 \x01(\tR\bserverId\x12\x1d\n" +
 	"\n" +

@@ -35,6 +35,9 @@ func StatusToProto(s cluster.Status) *adminpb.ClusterStatus {
 		FailuresTolerated: int32(s.FailuresTolerated),
 		Backup:            backupToProto(s.Backup),
 	}
+	if !s.PendingLevelTime.IsZero() {
+		p.PendingLevelTime = timestamppb.New(s.PendingLevelTime)
+	}
 
 	for _, v := range s.Servers {
 		server := &adminpb.Server{
@@ -87,6 +90,9 @@ func StatusFromProto(p *adminpb.ClusterStatus) cluster.Status {
 		Voters:            int(p.GetVoters()),
 		FailuresTolerated: int(p.GetFailuresTolerated()),
 		Backup:            backupFromProto(p.GetBackup()),
+	}
+	if t := p.GetPendingLevelTime(); t != nil {
+		s.PendingLevelTime = t.AsTime()
 	}
 
 	for _, v := range p.GetServers() {

@@ -52,6 +52,7 @@ func TestStatus_RoundTrip(t *testing.T) {
 		Verified:          4,
 		Level:             5,
 		PendingLevel:      7,
+		PendingLevelTime:  time.Unix(9, 0).UTC(),
 		Voters:            6,
 		FailuresTolerated: -1,
 		Servers:           []cluster.Server{server, {ID: "silent"}},

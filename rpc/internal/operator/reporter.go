@@ -149,6 +149,7 @@ func (r *Reporter) Status() cluster.Status {
 		Verified:          comparison.Verified,
 		Level:             comparison.Level,
 		PendingLevel:      known.PendingLevel,
+		PendingLevelTime:  known.PendingLevelTime,
 		Voters:            known.Voters,
 		FailuresTolerated: known.FailuresTolerated,
 		Findings:          r.findProblems(known),

@@ -18,22 +18,16 @@ import (
 
 // statusObject is the output of status --json.
 type statusObject struct {
-	Cluster            string             `json:"cluster"`
-	Level              uint32             `json:"level"`
-	PendingLevel       uint32             `json:"pending_level,omitzero"`
-	WaitingProtections []protectionObject `json:"waiting_protections,omitempty"`
-	Leader             string             `json:"leader"` // empty if there is none
-	FailuresTolerated  int                `json:"failures_tolerated"`
-	CriticalZones      []string           `json:"critical_zones,omitempty"`
-	Servers            []serverObject     `json:"servers"`
-	Findings           []findingObject    `json:"findings"`
-	Backup             backupObject       `json:"backup,omitzero"`
-}
-
-// protectionObject is a protection in the output of status --json.
-type protectionObject struct {
-	Level uint32 `json:"level"`
-	Text  string `json:"text"`
+	Cluster           string          `json:"cluster"`
+	Level             uint32          `json:"level"`
+	PendingLevel      uint32          `json:"pending_level,omitzero"`
+	PendingLevelTime  time.Time       `json:"pending_level_time,omitzero"`
+	Leader            string          `json:"leader"` // empty if there is none
+	FailuresTolerated int             `json:"failures_tolerated"`
+	CriticalZones     []string        `json:"critical_zones,omitempty"`
+	Servers           []serverObject  `json:"servers"`
+	Findings          []findingObject `json:"findings"`
+	Backup            backupObject    `json:"backup,omitzero"`
 }
 
 // backupObject is the continuous backup in the output of status --json.
@@ -148,6 +142,7 @@ func toStatusObject(s cluster.Status) statusObject {
 		Cluster:           s.ClusterID,
 		Level:             s.Level,
 		PendingLevel:      s.PendingLevel,
+		PendingLevelTime:  s.PendingLevelTime,
 		Leader:            s.Leader,
 		FailuresTolerated: s.FailuresTolerated,
 		CriticalZones:     s.CriticalZones(),
@@ -161,9 +156,6 @@ func toStatusObject(s cluster.Status) statusObject {
 			BaseBytes:     b.BaseBytes,
 			StateBytes:    b.StateBytes,
 		},
-	}
-	for _, p := range s.WaitingProtections() {
-		o.WaitingProtections = append(o.WaitingProtections, protectionObject(p))
 	}
 	for _, f := range s.Findings {
 		o.Findings = append(o.Findings, findingObject(f))
@@ -182,10 +174,8 @@ func (c *call) printStatus(s cluster.Status) error {
 		fmt.Fprintln(&b, describeZoneLoss(s.CriticalZones()))
 	}
 	if s.PendingLevel > 0 {
-		fmt.Fprintf(&b, "feature level %d is pending: you can roll back until a new feature is used, "+
-			"or until you run raise-level %[1]d\n", s.PendingLevel)
+		fmt.Fprintln(&b, describePendingLevel(s))
 	}
-	writeProtections(&b, s.WaitingProtections())
 	if s.Backup.Window > 0 && hasLeader { // only the leader knows the backup
 		fmt.Fprintln(&b, describeBackup(s.Backup))
 	}
@@ -228,14 +218,14 @@ func adviseWithoutLeader(s cluster.Status) string {
 	}
 }
 
-// writeProtections lists the protections that wait for each feature level.
-func writeProtections(b *strings.Builder, waiting []cluster.Protection) {
-	for i, p := range waiting {
-		if i == 0 || p.Level != waiting[i-1].Level {
-			fmt.Fprintf(b, "these protections wait for feature level %d:\n", p.Level)
-		}
-		fmt.Fprintf(b, "  - %s\n", p.Text)
+// describePendingLevel says what ends the possibility of a rollback.
+func describePendingLevel(s cluster.Status) string {
+	when := "three days after the upgrade"
+	if !s.PendingLevelTime.IsZero() {
+		when = s.PendingLevelTime.UTC().Format("2006-01-02 15:04 UTC")
 	}
+	return fmt.Sprintf("feature level %d is pending: you can roll back until %s, "+
+		"unless a new feature is used or you run raise-level %[1]d before", s.PendingLevel, when)
 }
 
 // writeServers writes the table of the servers, if there are any.
