@@ -14,5 +14,5 @@
   marked: MIT
   temml: MIT
 */
-import "./ui/chunk-54YE3KK7.js";
-export * from "./ui/index-FGNHVSAX.js";
+import "./ui/chunk-J4ADI524.js";
+export * from "./ui/index-IMPEPN2H.js";
