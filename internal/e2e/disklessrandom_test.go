@@ -18,6 +18,7 @@ import (
 // TestDurability_Random mixes outages, slow requests and wrong keys with failed
 // starts, crashes, restarts and deployments, which may overlap. No operator acts.
 // Afterwards the chat must contain each note that it has shown to anybody, once.
+// One subscription and a webhook must have received each note, with one ID.
 func TestDurability_Random(t *testing.T) {
 	heavy.Only(t)
 	seeds := randomized.Seeds{Count: heavy.Choose(3, 100), Regressions: []uint64{224}}
@@ -27,9 +28,11 @@ func TestDurability_Random(t *testing.T) {
 			starts := rand.New(rand.NewPCG(seed, 1))
 			c := newDisklessChat(t)
 			c.key = firstKey
+			c.readers = &disklessReaders{noteOf: map[string]string{}}
 
 			p := failFirstStarts(c, starts)
 			p.alice = p.cluster.Client("alice")
+			c.readers.subscribe(p)
 			must.Do(p.send(time.Minute))
 			time.Sleep(20 * time.Second)
 
@@ -37,6 +40,7 @@ func TestDurability_Random(t *testing.T) {
 				p = mixFaults(p, rng, starts)
 				assert.NoError(t, p.send(2*time.Minute), "%+v", p.Status())
 				p.expectAllShown()
+				c.readers.expectHistory(p)
 			}
 			t.Logf("%d of %d notes were shown", c.countShown(), c.sent.Load())
 		})
@@ -130,6 +134,7 @@ func mixFaults(p *disklessProcess, rng, starts *rand.Rand) *disklessProcess {
 		}
 		stop()
 		stopUsers()
+		p.chat.readers.route.Store(next)
 		next.link.heal()
 		assert.NoError(t, next.Ready(within(t, 10*time.Minute))) // a restore waits five minutes for a listing
 		next.alice = next.cluster.Client("alice")

@@ -105,10 +105,11 @@ func (l *bucketLink) List(ctx context.Context, prefix, after string) iter.Seq2[b
 // disklessChat is a chat whose processes have Options.Restore. It records each
 // note of alice that a receipt, an event, a read or a sink has shown.
 type disklessChat struct {
-	t      *testing.T
-	bucket *buckettest.Memory
-	key    []byte // the backup key of the processes that start next, or nil
-	sent   atomic.Int32
+	t       *testing.T
+	bucket  *buckettest.Memory
+	key     []byte           // the backup key of the processes that start next, or nil
+	readers *disklessReaders // or nil
+	sent    atomic.Int32
 
 	mu    sync.Mutex
 	shown map[string]string // what has shown each note first
@@ -163,6 +164,9 @@ func (p *disklessProcess) configure(o *chat.Options) {
 	o.BackupKey = p.chat.key
 	o.Restore = true
 	o.Sinks = map[string]chat.Sink{"notes": {Deliver: record}}
+	if readers := p.chat.readers; readers != nil {
+		o.Sinks["webhook"] = readers.newWebhook()
+	}
 }
 
 func (c *disklessChat) record(note, by string) {
