@@ -52,6 +52,7 @@ var (
 	cardNumber  *regexp.Regexp
 	userOf      func(context.Context) (chat.Identity, error)
 	isCustomer  func(user string) bool
+	cooldown    func(user, roomKey string) time.Duration
 	mayRead     func(context.Context, []chat.Action) ([]bool, error)
 	sendMail    func(ctx context.Context, user string, e chat.Event) error
 	mailed      interface {
