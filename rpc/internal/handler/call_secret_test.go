@@ -19,7 +19,7 @@ import (
 // until the field has the option debug_redact or is listed as harmless.
 func TestSecrets_AreMarked(t *testing.T) {
 	suspicious := regexp.MustCompile(`pass|token|secret|credential|cookie|key|code|url|link|signature|invitation|otp|jwt|auth`)
-	harmless := regexp.MustCompile(`\.((next_)?page_token|room_key|Finding\.code|\w*(Room|React)\w*\.keys?)$`)
+	harmless := regexp.MustCompile(`\.((next_)?page_token|room_key|Finding\.code|Any\.type_url|\w*(Room|React)\w*\.keys?)$`)
 
 	visited := map[protoreflect.FullName]bool{}
 	var check func(protoreflect.MessageDescriptor)
