@@ -20,7 +20,6 @@ func TestSlack_MemoryOfUserList(t *testing.T) {
 		list = append(list, fmt.Sprintf(`{"id":"U%d","name":"u%[1]d","profile":{%q:%q}}`, i, field, strings.Repeat("x", fieldBytes)))
 	}
 	archive := strings.NewReader(pack(t, "channels.json", "[]", "users.json", "["+strings.Join(list, ",\n")+"]"))
-	list = nil
 
 	heapBytes := func() int64 {
 		var stats runtime.MemStats
