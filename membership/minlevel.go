@@ -70,11 +70,10 @@ func (m *Membership) raiseToMinLevel() error {
 	}
 	levels := m.probeLevels(m.ctx, servers)
 
-	// If only this node lags, an old server stops itself at the new level.
-	if err := m.options.Raft.Linearizable(m.ctx); err != nil {
-		return err
-	}
-	if m.CheckMinLevel() == nil {
+	// If only this node lags, an old server stops itself at the new level. A node
+	// that is still joining cannot tell, and has nothing to report.
+	isCurrent := m.options.Raft.Linearizable(m.ctx) == nil
+	if !isCurrent || m.CheckMinLevel() == nil {
 		return nil
 	}
 
