@@ -196,7 +196,7 @@ func TestAdminDeleteMessages_StoredForSinks(t *testing.T) {
 // a sink lags. The sink must receive each message, and then nothing stays for it.
 func TestSinkEvents_Complete(t *testing.T) {
 	kept := 0
-	randomized.Run(t, randomized.Seeds{Count: heavy.Choose(3, 10)}, func(t *testing.T, seed uint64) {
+	randomized.Run(t, randomized.Seeds{Count: heavy.Choose(3, 10), Regressions: []uint64{270109000017}}, func(t *testing.T, seed uint64) {
 		h := newHarness(t)
 		g := statetest.NewGenerator(seed)
 		h.addSink("archive")

@@ -58,8 +58,12 @@ func (h *harness) isEndedByDeletion(e SinkEvent) bool {
 		m, _ := sent.Object.(Message)
 		return sent.Kind == MessageSent && sent.Room == e.Room && sent.Seq == e.Seq && m.StreamState == StreamOpen
 	}
-	isPublished := slices.ContainsFunc(h.events, func(other Event) bool { return other.Position == e.Position })
-	return !isPublished && e.CurrentRoom.DeleteTimeMS != 0 && slices.ContainsFunc(h.events, wasOpen)
+	if e.CurrentRoom.DeleteTimeMS == 0 || !slices.ContainsFunc(h.events, wasOpen) {
+		return false
+	}
+
+	hasEnded := func(end Event) bool { return end.Room == e.Room && end.Seq == e.Seq }
+	return !slices.ContainsFunc(completeMessages(h.events), hasEnded)
 }
 
 // checkSinks checks the gaps and the new messages that wait for each sink, and
