@@ -106,14 +106,19 @@ func (t *tx) revokeInRooms(account, first uint64, isDeleted bool) (next uint64) 
 	return next
 }
 
-// abandonDirectRoom deletes a direct room of a deleted account, unless the other
-// account can still read the room, or the room keeps a record.
+// abandonDirectRoom deletes a direct room that ends with a deleted account.
 func (t *tx) abandonDirectRoom(room uint64, rec *fsmpb.Room, account uint64) {
-	peer := directPeer(rec, account)
-	hasReader := peer != account && t.activeAccount(peer) != nil
-	if !hasReader && !rec.KeepsVersions && rec.DeleteTimeMs == 0 {
+	if t.endsWith(rec, account) {
 		t.removeRoom(room, rec)
 	}
+}
+
+// endsWith reports whether the deletion of an account deletes its direct room: the
+// other account cannot read the room, and the room keeps no record.
+func (r *reader) endsWith(rec *fsmpb.Room, account uint64) bool {
+	peer := directPeer(rec, account)
+	hasReader := peer != account && r.activeAccount(peer) != nil
+	return !hasReader && !rec.KeepsVersions && rec.DeleteTimeMs == 0
 }
 
 // advanceRevocation examines up to limit messages, or invitations from the

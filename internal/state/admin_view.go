@@ -1,8 +1,12 @@
 package state
 
 import (
+	"cmp"
 	"slices"
 
+	"google.golang.org/protobuf/proto"
+
+	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/internal/state/fsmpb"
 )
 
@@ -34,17 +38,35 @@ func (v *View) HeldRooms(account, above uint64, limit int, q *NameQuery, f func(
 // listedRooms reads the rooms whose IDs follow a prefix in the keys of a list.
 func (v *View) listedRooms(prefix []byte, above uint64, limit int, q *NameQuery, f func(Room) bool) (next uint64, err error) {
 	return v.searchRooms(q).scanIDs(prefix, above, limit, func(id uint64) bool {
-		rec := v.room(id)
-		if !isManaged(rec) {
-			return true
-		}
-
-		r := newManagedRoom(id, rec, v.details(id))
-		if rec.Kind == DirectRoom {
-			r.OtherMembers = v.otherMembers(id, 0)
-		}
-		return f(r)
+		r, err := v.ManagedRoom(id)
+		return err != nil || f(r) // the view keeps an error of the store
 	})
+}
+
+// ManagedRoom returns a room as in [View.ManagedRooms], or [chaterr.ErrNoSuchRoom].
+func (v *View) ManagedRoom(id uint64) (Room, error) {
+	rec := v.room(id)
+	if !isManaged(rec) {
+		return Room{}, cmp.Or(v.err, chaterr.ErrNoSuchRoom)
+	}
+
+	r := v.listedRoom(id, rec)
+	if rec.Kind == DirectRoom {
+		r.OtherMembers = v.otherMembers(id, 0)
+	}
+	return r, v.err
+}
+
+func (v *View) listedRoom(id uint64, rec *fsmpb.Room) Room {
+	details := v.details(id)
+	r := newManagedRoom(id, rec, details)
+	if rec.KeepsVersions || details.RecordKeepingTimeMs == 0 {
+		return r
+	}
+
+	rooms := append([]uint64{id}, v.firstIDs(threadPrefix(id), maxPreviewRooms)...)
+	r.HasVersions = slices.ContainsFunc(rooms, func(room uint64) bool { return v.countEntries(versionPrefix(room), 1) > 0 })
+	return r
 }
 
 // managedRoomsOf merges the two lists in which an erasure finds rooms; see
@@ -79,7 +101,7 @@ func (v *View) managedRoomOf(account, id uint64) (r Room, isListed bool) {
 	}
 
 	m := v.member(account, id)
-	r = newManagedRoom(id, rec, v.details(id))
+	r = v.listedRoom(id, rec)
 	r.Role = roleOf(rec, account, m)
 	r.Peer = v.accountName(directPeer(rec, account))
 
@@ -99,7 +121,28 @@ type DeletionPreview struct {
 
 	// These are rooms whose hold forbids the deletion and the erasure, or 0.
 	HeldRoom, ErasureHeldRoom uint64
+
+	// The account owns these rooms, or is the last member of these private rooms.
+	Owned, Abandoned RoomSample
+
+	DeletedDirectRooms int // that have no other user
 }
+
+// RoomSample counts rooms, and names the first ones.
+type RoomSample struct {
+	Count int
+	Names []string
+}
+
+func (s *RoomSample) add(rec *fsmpb.Room) {
+	s.Count++
+	if len(s.Names) < maxPreviewNames {
+		s.Names = append(s.Names, rec.Name)
+	}
+}
+
+// maxPreviewRooms is the number of rooms or threads that a preview examines.
+const maxPreviewRooms = 10_000
 
 // PreviewDeletion examines the present and the deleted accounts with a name.
 func (v *View) PreviewDeletion(name string) (DeletionPreview, error) {
@@ -109,6 +152,7 @@ func (v *View) PreviewDeletion(name string) (DeletionPreview, error) {
 	var holds holdSearch
 	if account := v.accountID(name); account != 0 {
 		p.HeldRoom = holds.findHeldRoom(&v.reader, account)
+		v.previewRooms(&p, account)
 	}
 
 	p.ErasureHeldRoom = p.HeldRoom
@@ -118,6 +162,27 @@ func (v *View) PreviewDeletion(name string) (DeletionPreview, error) {
 		}
 	}
 	return p, v.err
+}
+
+// previewRooms adds what the deletion of an account does to its rooms.
+func (v *View) previewRooms(p *DeletionPreview, account uint64) {
+	for _, room := range v.firstIDs(memberPrefix(account), maxPreviewRooms) {
+		rec, _, rejection := v.membership(account, room)
+		if rejection != nil {
+			continue
+		}
+
+		left := proto.CloneOf(rec)
+		left.Members--
+		switch {
+		case rec.Kind == DirectRoom && v.endsWith(rec, account):
+			p.DeletedDirectRooms++
+		case isAbandoned(left):
+			p.Abandoned.add(rec)
+		case rec.Owner == account:
+			p.Owned.add(rec)
+		}
+	}
 }
 
 // ManagedReport is a report with the data that only operators need.

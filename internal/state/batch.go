@@ -202,7 +202,7 @@ func (b *Batch) decodeEntry(index uint64, data []byte) ([]decodedCommand, int64,
 	commands := b.state.scratch.commands[:0]
 	for i, c := range e.Commands {
 		k := commandKinds[c.Kind]
-		if k == nil || k.level > b.meta.Level || hasUnknownFields(c) {
+		if k == nil || k.level > b.meta.Level || isNewerCommand(c) {
 			return nil, 0, fmt.Errorf("entry %d, command %d is of kind %d, "+
 				"this binary supports level %d and the cluster is at level %d: %w",
 				index, i, c.Kind, b.state.maxLevel, b.meta.Level, chaterr.ErrUpgradeNeeded)

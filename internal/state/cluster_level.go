@@ -27,8 +27,8 @@ import (
 // Level 2 lets a member who may no longer react remove an earlier reaction.
 // Level 3 has the rules that keep hidden users hidden, and deleted users
 // deleted, and changes that name their fields; CHANGELOG.md lists them.
-// Level 4 keeps expired messages until the sinks have received them, and
-// remembers that a deleted account was a bot.
+// Level 4 keeps expired messages until the sinks have received them, remembers
+// that a deleted account was a bot, and acts only on what a user has seen.
 const CurrentLevel = 4
 
 // firstLevel is the level of a state without entries, in every version.
@@ -102,11 +102,11 @@ func (k *commandKind) newestField() (level uint32) {
 // cluster had a higher level, or nil. It changes nothing. nowMS is the time of
 // the cluster. This binary must support the command and the level.
 func (v *View) DryRun(c *Command, level uint32, nowMS int64) error {
-	d := decodedCommand{command: c, kind: commandKinds[c.Kind]}
-	if p, err := d.kind.decodePayload(c); err == nil {
-		d.payload = p
-	}
+	return v.newDryRun(level, nowMS).dryRun(c)
+}
 
+// newDryRun returns a tx that reads the view, and whose writes go nowhere.
+func (v *View) newDryRun(level uint32, nowMS int64) *tx {
 	meta := proto.CloneOf(v.meta)
 	meta.Index++
 	meta.Level = level
@@ -132,6 +132,14 @@ func (v *View) DryRun(c *Command, level uint32, nowMS int64) error {
 		written: &writtenRecords{batch: new(pebble.Batch)},
 	}
 	t.freeResults = make([]Result, 1)
+	return t
+}
+
+func (t *tx) dryRun(c *Command) error {
+	d := decodedCommand{command: c, kind: commandKinds[c.Kind]}
+	if p, err := d.kind.decodePayload(c); err == nil {
+		d.payload = p
+	}
 
 	t.reset(d)
 	r, _ := t.runWithRecover(d) // a panic is a rejection
@@ -144,7 +152,7 @@ func (v *View) DryRun(c *Command, level uint32, nowMS int64) error {
 // only the newer version knows.
 func Supported(c *Command, maxLevel uint32) bool {
 	k := commandKinds[c.Kind]
-	if k == nil || hasUnknownFields(c) {
+	if k == nil || isNewerCommand(c) {
 		return false
 	}
 
@@ -156,6 +164,12 @@ func Supported(c *Command, maxLevel uint32) bool {
 		return false
 	}
 	return !k.hasUnknownFields(p)
+}
+
+// isNewerCommand reports whether a command has fields outside of its payload that
+// this binary does not know.
+func isNewerCommand(c *Command) bool {
+	return hasUnknownFields(c) || (c.Expected != nil && containsUnknownFields(c.Expected.ProtoReflect()))
 }
 
 // hasUnknownFields reports whether a payload, or a message in it, has fields

@@ -400,10 +400,7 @@ func RateRoom(c *Command) uint64 {
 		target := send.GetName() + "\n" + send.GetRoomKey()
 		return 1<<32 | uint64(crc32.ChecksumIEEE([]byte(target)))
 	}
-	if named, ok := p.(interface{ GetRoom() uint64 }); ok {
-		return named.GetRoom()
-	}
-	return 0
+	return RoomOf(p)
 }
 
 // CreatesRoom tells the limit on new rooms what a command may create. creates

@@ -43,7 +43,8 @@ func (w *Viewer) SeesSignal(sender, room uint64, isMarker bool) (name string, se
 		v.recordBlocks(to, viewer, sender) || v.recordBlocks(from, sender, viewer):
 		return "", false, v.err
 	case isMarker: // as in the list of members
-		sees = w.sight.showsEverybody(a.parent, own.parentMember) && !from.HideReadMarkers && !to.GetHideReadMarkers()
+		sees = w.sight.showsFully(a.parent, own.parentMember, a.parentMember) &&
+			!from.HideReadMarkers && !to.GetHideReadMarkers()
 	default:
 		sees = a.maySend() && w.sight.shows(a.parent, own.parentMember, a.parentMember)
 	}

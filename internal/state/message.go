@@ -47,8 +47,8 @@ func (t *tx) sendMessage(c *SendMessage) *Result {
 }
 
 // addMessage adds a message that the actor may send. The actor has then read
-// the room up to this message. Only in a PostMessage can the actor be 0, or not
-// a member.
+// the room up to this message, unless the command says that it has seen less.
+// Only in a PostMessage can the actor be 0, or not a member.
 func (t *tx) addMessage(a *access, c *SendMessage) *Result {
 	if c.ReplyTo != 0 && (c.ReplyTo < a.firstReadable() || c.ReplyTo > a.rec.LastSeq) {
 		return newRejection(fsmpb.Reason_REASON_NO_SUCH_MESSAGE)
@@ -83,25 +83,25 @@ func (t *tx) addMessage(a *access, c *SendMessage) *Result {
 	if a.isThread() { // before the event, so that new followers receive it
 		if isMember {
 			if a.member.Left {
-				t.followThread(a, a.rec.LastSeq, nil)
+				t.followThread(a, t.lastSeen(a), nil)
 			}
 			t.confirmFollow(a)
 		}
 		t.addFollowers(a.room, a.rec.LastSeq, msg.Mentions...)
 		t.addDirectFollowers(a)
 	}
-	hasUnread := a.member.ReadSeq < a.rec.LastSeq || a.member.ReadEdit != a.rec.LastEdit
-	if t.batch.hasSinks && isMember && hasUnread {
-		t.emitToSinks(Event{Kind: MarkerMoved, Room: a.room, Account: t.account, Seq: a.rec.LastSeq})
-		t.addReadEffect(a.rec, markerOf(a.member))
-	}
+	hasSeenAll := t.readBeforeSending(a, msg)
 
 	t.writeNewMessage(a, msg)
 	if isMember {
 		t.clearUnreadMark(a)
 	}
 	if t.account != 0 {
-		setMarker(a.member, a.rec, a.rec.LastSeq)
+		if hasSeenAll {
+			setMarker(a.member, a.rec, a.rec.LastSeq)
+		} else {
+			a.member.OwnSeq = a.rec.LastSeq
+		}
 		t.putMember(a)
 	}
 	if a.isThread() {
@@ -238,7 +238,7 @@ func isPlain(m *fsmpb.Message) bool {
 	return m.Revision == 0 && m.DeleteTimeMs == 0 && m.ReplyTo == 0 && m.Sender != 0 && m.Type == "" &&
 		len(m.Mentions) == 0 && !m.MentionsEveryone && !m.Silent && m.StreamState == 0 && len(m.Choices) == 0 &&
 		len(m.Attachments) == 0 && m.Data == "" && len(m.Reactions) == 0 && m.PinTimeMs == 0 && m.Thread == 0 &&
-		!m.ShowsRequester
+		!m.ShowsRequester && !m.KeepsReadMarker
 }
 
 // firstReadable returns the number of the first message of a room that a member
@@ -513,6 +513,7 @@ func withoutContent(m *fsmpb.Message, deleteTimeMS int64) *fsmpb.Message {
 		PaidAnswers:       m.PaidAnswers,
 		Versions:          m.Versions,
 		VersionBytes:      m.VersionBytes,
+		KeepsReadMarker:   m.KeepsReadMarker,
 	}
 }
 

@@ -25,8 +25,8 @@ const (
 //
 // A message is unread if it comes after the read marker, or if an edit has
 // added the first mention of the account since the account has read the room.
-// It counts only if the account can read it, and if it is neither silent nor
-// deleted.
+// It counts only if the account can read it and has not sent it, and if it is
+// neither silent nor deleted.
 func (v *View) countUnread(room uint64, rec *fsmpb.Room, account uint64, m *fsmpb.Member) (unread, mentions uint64) {
 	if readSeq(rec, m) == rec.LastSeq && m.ReadEdit == rec.LastEdit {
 		return 0, 0
@@ -76,8 +76,8 @@ func (c *unreadCounter) firstNew() uint64 {
 }
 
 // newMessages finds the messages after the read marker, newest first. Only the
-// Message records name the senders, so it reads them if the account blocks
-// somebody. Otherwise the lists suffice.
+// Message records name the senders, so it reads them if a sender can matter.
+// Otherwise the lists suffice.
 func (c *unreadCounter) newMessages() {
 	v := c.view
 	first := c.firstNew()
@@ -91,7 +91,7 @@ func (c *unreadCounter) newMessages() {
 		defer hidden.close()
 	}
 	var messages *seqIterator
-	if len(c.blocks) > 0 {
+	if c.needsSenders() {
 		messages = v.newSeqIterator(messagePrefix(c.room), first, last, true)
 		defer messages.close()
 	}
@@ -104,8 +104,7 @@ func (c *unreadCounter) newMessages() {
 		if messages != nil {
 			value, ok := messages.seek(seq)
 			c.cost += 1 + len(value)>>10
-			counts = counts && ok && v.decode(v.lookupMessageKey(c.room, seq), value, &m) &&
-				!c.blocks.Has(m.Sender)
+			counts = counts && ok && v.decode(v.lookupMessageKey(c.room, seq), value, &m) && c.countsSender(m.Sender)
 		} else if !counts {
 			c.cost++
 		}
@@ -115,14 +114,23 @@ func (c *unreadCounter) newMessages() {
 	}
 }
 
-// newMentions finds the mentions after the read marker. It needs no message if
-// the account blocks nobody, because a message of the account moves the marker.
+// needsSenders reports whether a message after the marker may come from the
+// account itself, or from one that it blocks.
+func (c *unreadCounter) needsSenders() bool {
+	return len(c.blocks) > 0 || c.member.OwnSeq > c.member.ReadSeq
+}
+
+func (c *unreadCounter) countsSender(sender uint64) bool {
+	return sender != c.account && !c.blocks.Has(sender)
+}
+
+// newMentions finds the mentions after the read marker.
 func (c *unreadCounter) newMentions() {
 	if c.member.ReadSeq == c.rec.LastSeq {
 		return
 	}
 	c.scanMentions(c.firstNew(), func(seq uint64) bool {
-		return len(c.blocks) == 0 || !c.blocks.Has(c.message(seq).GetSender())
+		return !c.needsSenders() || c.countsSender(c.message(seq).GetSender())
 	})
 }
 
@@ -143,7 +151,7 @@ func (c *unreadCounter) addedMentions() {
 		wasMentioned := slices.ContainsFunc(m.GetMentionHistory(), func(first *fsmpb.FirstMention) bool {
 			return (first.Account == c.account || first.Account == everyone) && first.Edit <= read
 		})
-		return !wasMentioned && m.GetSender() != c.account && !c.blocks.Has(m.GetSender())
+		return !wasMentioned && c.countsSender(m.GetSender())
 	})
 }
 
@@ -224,6 +232,9 @@ func (v *View) limitCounts(f func(Room) bool) func(Room) bool {
 func setMarker(m *fsmpb.Member, rec *fsmpb.Room, seq uint64) {
 	m.ReadSeq = max(readSeq(rec, m), seq)
 	m.ReadEdit = rec.LastEdit
+	if m.OwnSeq <= m.ReadSeq {
+		m.OwnSeq = 0
+	}
 }
 
 // readSeq returns the last message that a member has read. Imported messages

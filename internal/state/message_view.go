@@ -34,6 +34,7 @@ type Message struct {
 	OwnReactions     []string // of the account that reads the message
 	StreamState      StreamState
 	Choices          []string
+	KeepsReadMarker  bool // it does not show what its sender has read
 
 	// These are the accounts of Sender and Mentions. SenderID stays after the
 	// deletion of its account.
@@ -99,6 +100,7 @@ func newMessage(room, seq uint64, m *fsmpb.Message, name func(uint64) string) Me
 		ThreadReplyTimeMS: m.ThreadReplyTimeMs,
 		StreamState:       m.StreamState,
 		Choices:           m.Choices,
+		KeepsReadMarker:   m.KeepsReadMarker,
 	}
 
 	if m.ShowsRequester {

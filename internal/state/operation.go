@@ -66,6 +66,38 @@ func (v *View) HasOperation(account uint64, id []byte) (bool, error) {
 	return len(id) > 0 && v.has(operationKey(id, account)), v.err
 }
 
+// Outcome says what has become of the commands with an operation ID.
+type Outcome uint8
+
+// The outcomes have the numbers and the meanings of raftchat.v1.OperationOutcome.
+const (
+	OperationOpen Outcome = iota + 1
+	OperationDone
+	OperationCanceled
+	OperationForgotten
+)
+
+// Outcome returns what has become of an operation of an account. id must be a
+// ULID. sent is the result of a message that the operation has sent, or nil.
+func (v *View) Outcome(account uint64, id []byte) (outcome Outcome, sent *Result, err error) {
+	var o fsmpb.Operation
+	isKnown := v.get(operationKey(id, account), &o)
+	switch made := ulidTime(id); {
+	case isKnown && o.Result.GetReason() != fsmpb.Reason_REASON_UNSPECIFIED: // see storedResult
+		return OperationCanceled, nil, v.err
+	case isKnown && bytes.HasPrefix(o.RequestHash, []byte{byte(fsmpb.Kind_KIND_SEND_MESSAGE)}):
+		return OperationDone, o.Result, v.err
+	case isKnown:
+		return OperationDone, nil, v.err
+	case made < v.meta.ForgottenMs:
+		return OperationForgotten, nil, v.err
+	case made < v.meta.TimeMs-OperationWindow.Milliseconds():
+		return OperationCanceled, nil, v.err
+	default:
+		return OperationOpen, nil, v.err
+	}
+}
+
 // AccountsWithOperation returns up to limit accounts that have carried out an
 // operation with this ID.
 func (v *View) AccountsWithOperation(id []byte, limit int) (accounts []uint64, err error) {

@@ -38,6 +38,7 @@ var reasonErrors = map[fsmpb.Reason]error{
 	fsmpb.Reason_REASON_FILE_TOO_LARGE:        chaterr.ErrFileTooLarge,
 	fsmpb.Reason_REASON_STREAM_ENDED:          chaterr.ErrStreamEnded,
 	fsmpb.Reason_REASON_LEGAL_HOLD:            chaterr.ErrLegalHold,
+	fsmpb.Reason_REASON_CHANGED_ELSEWHERE:     chaterr.ErrChangedElsewhere,
 
 	fsmpb.Reason_REASON_FILE_IN_USE: fmt.Errorf(
 		"%w: another message or an avatar already has the file; upload it again", chaterr.ErrInvalid),

@@ -126,6 +126,8 @@ func parseMessageKey(k []byte) (room, seq uint64) { return keyNumber(k, 0), last
 func keptMessageKey(room, seq uint64) []byte { return key(keyKeptMessage, room, seq) }
 func keptMessagePrefix(room uint64) []byte   { return key(keyKeptMessage, room) }
 
+func versionPrefix(room uint64) []byte { return key(keyVersion, room) }
+
 func versionKey(room, seq uint64, number uint32) []byte {
 	return key(keyVersion, room, seq, uint64(number))
 }

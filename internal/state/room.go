@@ -2,6 +2,7 @@ package state
 
 import (
 	"cmp"
+	"math"
 	"slices"
 
 	"google.golang.org/protobuf/proto"
@@ -234,6 +235,10 @@ func (t *tx) setRules(room uint64, rec *fsmpb.Room, rules *Rules) {
 		t.remove(k)
 	}
 
+	if t.batch.meta.Level >= 4 && isReadOnly(rules) && !hasAudience(rec) {
+		t.recordAcquaintances(room)
+	}
+
 	// The old rules may be from a lower level, which has not recorded them.
 	if t.batch.meta.Level >= 3 && (isReadOnly(rec.Rules) || isReadOnly(rules)) {
 		rec.HadAudience = true
@@ -369,6 +374,7 @@ type Room struct {
 	HidesAudience  bool // from viewers with [SeesNoAudience]
 	KeepsVersions  bool
 	LegalHold      bool // only set for operators and the application
+	HasVersions    bool // although it keeps none; only set in the lists of operators
 
 	// The fields below depend on the account.
 
@@ -593,6 +599,21 @@ func (v *View) RoomOrder(account uint64) ([]uint64, error) {
 		ids = append(ids, r.last.room)
 	}
 	return ids, v.err
+}
+
+// UnreadRoomOrder is [View.RoomOrder] for the rooms that have [View.UnreadCounts]
+// at the time nowMS, by themselves or by a thread, or are marked as unread.
+func (v *View) UnreadRoomOrder(account uint64, nowMS int64) ([]uint64, error) {
+	ids, _ := v.RoomOrder(account) // v.err has the errors
+	counts, _ := v.UnreadCounts(account, nowMS, math.MaxInt)
+
+	isUnread := map[uint64]bool{}
+	for _, c := range counts {
+		isUnread[cmp.Or(v.room(c.Room).GetParent(), c.Room)] = true
+	}
+	return slices.DeleteFunc(ids, func(room uint64) bool {
+		return !isUnread[room] && !v.member(account, room).GetSettings().GetMarkedUnread()
+	}), v.err
 }
 
 // Rooms calls f for each of some rooms that is active for an account, or to

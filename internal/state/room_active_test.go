@@ -180,17 +180,19 @@ func TestArchiveForAll_Random(t *testing.T) {
 
 		isClosed := false
 		archived := map[string]bool{} // by member
+		unread, hasRead, awaits := map[string]bool{}, map[string]bool{}, map[string]bool{}
 		setAll := func(value bool) {
 			isClosed = value
 			for name := range archived {
-				archived[name] = value
+				awaits[name] = value && !archived[name] && unread[name] && (len(archived) <= 2 || hasRead[name])
+				archived[name] = value && !awaits[name]
 			}
 		}
 
 		for range 200 {
 			name := names[g.IntN(len(names))]
 			_, isMember := archived[name]
-			switch n := g.IntN(8); {
+			switch n := g.IntN(9); {
 			case n < 4:
 				c := &EnsureRoom{Key: "k", Members: []string{name}, RemoveOthers: g.IntN(8) == 0}
 				c.Archived = []*bool{nil, nil, new(true), new(false)}[n]
@@ -200,20 +202,31 @@ func TestArchiveForAll_Random(t *testing.T) {
 						delete(archived, other)
 					}
 				}
-				if !isMember {
-					archived[name] = isClosed
-				}
 				if c.Archived != nil {
 					setAll(*c.Archived)
+				}
+				if !isMember {
+					archived[name] = isClosed
+					unread[name], hasRead[name], awaits[name] = false, false, false
 				}
 			case n == 4:
 				h.mustApply(Actor{}, &PostMessage{Message: &SendMessage{Target: ToRoom(room), Text: "x"}})
 				setAll(false)
+				for name := range archived {
+					unread[name] = true
+				}
+			case n == 8:
+				if isMember && unread[name] {
+					h.mustApply(users[name], &MarkRead{Room: room, Seq: h.newView().room(room).LastSeq})
+					archived[name] = archived[name] || awaits[name]
+					unread[name], hasRead[name], awaits[name] = false, true, false
+				}
 			case n == 5:
 				h.mustApply(Actor{}, &RemoveMembers{Room: room, Members: []string{name}})
 				delete(archived, name)
 			case isMember:
 				archived[name] = n == 6
+				awaits[name] = awaits[name] && n != 6
 				h.mustApply(users[name], &ArchiveRoom{Room: room, Restore: n != 6})
 			}
 

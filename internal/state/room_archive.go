@@ -47,7 +47,8 @@ func (t *tx) archiveRoom(c *ArchiveRoom) *Result {
 }
 
 // archiveForAll archives a room for all its members, or makes it active for all.
-// The caller limits the number of members.
+// A member who still has to read an answer keeps the room until then. The caller
+// limits the number of members.
 func (t *tx) archiveForAll(room uint64, rec *fsmpb.Room, archived bool) {
 	changes := rec.ArchivedForAll != archived
 	rec.ArchivedForAll = archived
@@ -61,6 +62,12 @@ func (t *tx) archiveForAll(room uint64, rec *fsmpb.Room, archived bool) {
 		switch {
 		case m == nil, m.Left, m.Archived == archived, t.activeAccount(account) == nil:
 			continue
+		case archived && t.awaitsAnswer(room, rec, account, m):
+			if !m.ArchivesWhenRead {
+				m.ArchivesWhenRead = true
+				t.put(memberKey(account, room), m)
+			}
+			continue
 		case archived:
 			t.unlistActive(account, room)
 			t.setArchived(room, rec, account, m, true)
@@ -73,6 +80,46 @@ func (t *tx) archiveForAll(room uint64, rec *fsmpb.Room, archived bool) {
 	if changes {
 		t.put(roomKey(room), rec)
 	}
+}
+
+// awaitsAnswer reports whether a member takes part in a conversation, and has not
+// read all of it. The others of a team have never looked at the room.
+func (t *tx) awaitsAnswer(room uint64, rec *fsmpb.Room, account uint64, m *fsmpb.Member) bool {
+	takesPart := rec.Members <= 2 || m.ReadTimeMs != 0 || m.SentSeq != 0
+	a := access{account: account, room: room, rec: rec, member: m}
+	return t.batch.meta.Level >= 4 && takesPart && t.hasUnread(&a)
+}
+
+// maxUncountedMessages is the number of messages that hasUnread examines.
+const maxUncountedMessages = 10
+
+// hasUnread reports whether a room or its followed threads have something unread
+// for a member. If many of the last messages do not count, it returns true.
+func (t *tx) hasUnread(a *access) bool {
+	first := max(readSeq(a.rec, a.member)+1, a.firstReadable())
+	for seq := a.rec.LastSeq; seq >= first; seq-- {
+		m := t.message(a.room, seq)
+		counts := m != nil && !m.Silent && m.DeleteTimeMs == 0 && m.Sender != a.account &&
+			!t.blocks(a.account, m.Sender) && !t.has(hideKey(a.account, a.room, seq))
+		if counts || a.rec.LastSeq-seq == maxUncountedMessages {
+			return true
+		}
+	}
+	return t.hasAddedMention(a) || t.hasUnreadThread(a.account, a.room)
+}
+
+// archiveIfRead completes archiveForAll for a member who has read the last answer.
+// a is the access to the room, or to one of its threads.
+func (t *tx) archiveIfRead(a *access) {
+	parent := access{account: a.account, room: cmp.Or(a.rec.Parent, a.room), rec: a.parent, member: a.parentMember}
+	isDue := parent.member.ArchivesWhenRead && parent.rec.ArchivedForAll && parent.rec.Members <= MaxArchiveMembers
+	if !isDue || t.hasUnread(&parent) {
+		return
+	}
+
+	t.unlistActive(a.account, parent.room)
+	t.setArchived(parent.room, parent.rec, a.account, parent.member, true)
+	t.put(roomKey(parent.room), parent.rec)
 }
 
 // joinsArchived reports whether a new member gets a room in the archive. rec
@@ -133,6 +180,7 @@ func (t *tx) acceptDirectRoom(room uint64, rec *fsmpb.Room, account uint64, m *f
 func (t *tx) setArchived(room uint64, rec *fsmpb.Room, account uint64, m *fsmpb.Member, archived bool) {
 	change := &fsmpb.AccountEvent{Change: &fsmpb.AccountEvent_Restored{Restored: room}}
 	m.Archived = archived
+	m.ArchivesWhenRead = false
 	if archived {
 		change.Change = &fsmpb.AccountEvent_Archived{Archived: room}
 		change.JoinIndex = m.Index

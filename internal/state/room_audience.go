@@ -46,7 +46,7 @@ const (
 // names members of a room asks here.
 func (s Sight) shows(rec *fsmpb.Room, own, other *fsmpb.Member) bool {
 	switch {
-	case s.showsEverybody(rec, own):
+	case s.showsFully(rec, own, other):
 		return true
 	case own.Left, rec.DeleteTimeMs != 0: // the viewer cannot read the room
 		return false
@@ -55,6 +55,12 @@ func (s Sight) shows(rec *fsmpb.Room, own, other *fsmpb.Member) bool {
 	default:
 		return other.AppearedIndex != 0
 	}
+}
+
+// showsFully reports whether a room shows an account as a room without an audience
+// does: with its presence and its read marker, and even if it has not appeared.
+func (s Sight) showsFully(rec *fsmpb.Room, own, other *fsmpb.Member) bool {
+	return s.showsEverybody(rec, own) || (own.Acquainted && other.Acquainted && !own.Left && rec.DeleteTimeMs == 0)
 }
 
 // showsEverybody reports whether a room has no audience that it hides from a
@@ -90,6 +96,22 @@ var (
 // appearedAlways is the AppearedIndex of a bot. A bot is not a customer, and
 // users must be able to mention it before it has said anything.
 const appearedAlways = math.MaxUint64
+
+// mayBeShown reports whether a present member is in the list at appearedPrefix.
+func mayBeShown(m *fsmpb.Member) bool { return m.AppearedIndex != 0 || m.Acquainted }
+
+// recordAcquaintances stores that the members of a room have seen each other,
+// before its rules give it an audience. Closing a conversation then takes nobody
+// out of it. The room has at most MaxVisibleMembers members.
+func (t *tx) recordAcquaintances(room uint64) {
+	for _, account := range t.lastNumbers(rosterPrefix(room)) {
+		if m := t.member(account, room); m != nil && !m.Left {
+			m.Acquainted = true
+			t.put(memberKey(account, room), m)
+			t.set(appearedKey(room, account), nil)
+		}
+	}
+}
 
 // recordAppearance stores that a message or a reaction names the account of an
 // access. Only a room with a hidden history needs more than the first

@@ -9,41 +9,6 @@ import (
 	"example.com/chat/internal/state/fsmpb"
 )
 
-// markRead moves the actor's read marker forward. It never moves the marker
-// back. It also marks the mentions as read that edits have added.
-func (t *tx) markRead(c *MarkRead) *Result {
-	a, r := t.actorAccess(c.Room)
-	switch {
-	case r != nil:
-		return r
-	case c.Seq == 0 && a.rec.LastSeq > 0, c.Seq > a.rec.LastSeq:
-		return newRejection(fsmpb.Reason_REASON_NO_SUCH_MESSAGE)
-	case a.member.Left: // only the followers of a thread have markers
-		return &Result{Room: c.Room, Seq: a.rec.LastSeq}
-	}
-
-	t.confirmFollow(&a)
-	t.clearUnreadMark(&a)
-
-	m := a.member
-	if moves := c.Seq > m.ReadSeq; moves || m.ReadEdit != a.rec.LastEdit {
-		before := markerOf(m)
-		setMarker(m, a.rec, c.Seq)
-		m.ReadTimeMs = t.batch.meta.TimeMs
-
-		e := newMarkerEvent(t.account, c.Room, m)
-		e.IsReadReceipt = moves && a.parent.Members <= MaxSignalMembers &&
-			!t.reader.account(t.account).GetHideReadMarkers()
-		p := t.emit(e)
-		t.addReadEffect(a.rec, before)
-
-		m.ReadIndex = p.Index
-		m.ReadNumber = p.Number
-		t.putMember(&a)
-	}
-	return &Result{Room: c.Room, Seq: readSeq(a.rec, m)}
-}
-
 // addMember makes an account a member of a room. former is the previous Member
 // record of the account, or nil. The caller checks mayJoin first.
 //
@@ -81,6 +46,8 @@ func (t *tx) addMemberAt(room uint64, rec *fsmpb.Room, account uint64, former *f
 		m.FirstIndex = t.firstIndexOf(former)
 		m.AppearedIndex = former.AppearedIndex
 		m.SentSeq = former.SentSeq
+		m.OwnSeq = former.OwnSeq
+		m.Acquainted = former.Acquainted
 		m.InvitationTimeMs = former.InvitationTimeMs
 		m.Settings = former.Settings
 		m.SettingsIndex = former.SettingsIndex
@@ -118,7 +85,7 @@ func (t *tx) addMemberAt(room uint64, rec *fsmpb.Room, account uint64, former *f
 		t.set(joinedRoomKey(account, room), nil)
 		t.noteMembership(account, room)
 	}
-	if m.AppearedIndex != 0 {
+	if mayBeShown(m) {
 		t.set(appearedKey(room, account), nil)
 	}
 	if isArchived {
@@ -172,7 +139,7 @@ func (t *tx) endMembership(room uint64, rec *fsmpb.Room, account uint64, m *fsmp
 	m.ChangeNumber = 0
 	t.putMemberRecord(memberKey(account, room), m)
 	t.remove(rosterKey(room, account))
-	if m.AppearedIndex != 0 {
+	if mayBeShown(m) {
 		t.remove(appearedKey(room, account))
 	}
 
@@ -405,7 +372,7 @@ func (w *Viewer) SearchMembers(
 		if m.Left && member.Name == "" { // the ban or the invitation of a deleted account
 			return true
 		}
-		if hidesAudience && account != w.account { // the marker would show when the member is reading
+		if account != w.account && !w.sight.showsFully(rec, own, m) { // the marker would show when the member is reading
 			member.ReadSeq = 0
 		}
 		return f(member)

@@ -48,6 +48,16 @@ func (v *View) Role(account, room uint64) (Role, error) {
 	return roleOf(rec, account, v.member(account, room)), v.err
 }
 
+// MemberRole returns the role of a member of a room that is not a thread. For other
+// accounts, it returns [chaterr.ErrNoSuchRoom] or [chaterr.ErrNotMember].
+func (v *View) MemberRole(account, room uint64) (Role, error) {
+	rec, m, rejection := v.membership(account, room)
+	if rejection != nil {
+		return RoleNone, cmp.Or(v.err, Err(rejection))
+	}
+	return roleOf(rec, account, m), v.err
+}
+
 // setRole invites, removes, bans, silences or promotes an account, or makes it
 // the owner.
 func (t *tx) setRole(c *SetRole) *Result {

@@ -27,6 +27,9 @@ type tx struct {
 
 	operationTimeMS int64 // the time in the operation ID, or 0 without an ID
 
+	seenSeq *uint64  // Command.SeenSeq
+	preview *Preview // nil unless the tx belongs to View.Preview
+
 	requester      uint64 // on whose behalf the command runs, or 0; see host_requester.go
 	namesRequester bool   // the command itself sets the requester, perhaps to 0
 
@@ -50,6 +53,7 @@ func (t *tx) reset(d decodedCommand) {
 	t.byApplication = d.command.Privileged
 	t.requester = d.command.GetRequester()
 	t.namesRequester = d.command.Requester != nil
+	t.seenSeq = d.command.SeenSeq
 
 	t.lastID = t.batch.meta.LastId
 	t.eventsBefore = len(t.batch.events)
@@ -107,7 +111,13 @@ func (t *tx) run(d decodedCommand) *Result {
 
 // applyPayload carries out the command and adds the log entry to its result.
 func (t *tx) applyPayload(d decodedCommand) *Result {
-	r := d.kind.apply(t, d.payload)
+	var r *Result
+	if d.command.Expected != nil || t.preview != nil {
+		r = t.applyWithExpectation(d)
+	} else {
+		r = d.kind.apply(t, d.payload)
+	}
+
 	if r.Reason == fsmpb.Reason_REASON_UNSPECIFIED {
 		t.startRevocations()
 		t.announceLargeRooms()

@@ -1,6 +1,10 @@
 package state
 
-import "example.com/chat/internal/state/fsmpb"
+import (
+	"cmp"
+
+	"example.com/chat/internal/state/fsmpb"
+)
 
 // Viewer decides what one account may know about other accounts. Anybody can
 // create an account and guess names, so users who share no room learn only what
@@ -43,24 +47,32 @@ func (w *Viewer) sharesDirectRoom(account uint64) bool {
 		return false
 	}
 	m := v.member(account, room)
-	return m.GetOpened() || m.GetReadSeq() > 0 || v.room(room).GetCreator() == account
+	return m.GetOpened() || m.GetReadSeq() > 0 || m.GetOwnSeq() > 0 || v.room(room).GetCreator() == account
 }
 
 // sharesNamedRoom reports whether the viewer and an account are members of the
-// same public or private room, which shows all its members to the viewer.
+// same public or private room, which shows the account fully to the viewer.
 func (w *Viewer) sharesNamedRoom(account uint64) bool {
 	for room := range w.sharedRooms(joinedRooms, account) {
-		if w.seesAllMembers(room) && w.view.has(joinedRoomKey(account, room)) {
+		if w.seesFully(room, account) && w.view.has(joinedRoomKey(account, room)) {
 			return true
 		}
 	}
 	return false
 }
 
-// seesAllMembers reports whether a room of the viewer shows all its members.
-func (w *Viewer) seesAllMembers(room uint64) bool {
+// seesFully is [Sight.showsFully] for a room of the viewer.
+func (w *Viewer) seesFully(room, account uint64) bool {
 	rec, own, rejection := w.view.membership(w.account, room)
-	return rejection == nil && w.sight.shows(rec, own, silentMember)
+	if rejection != nil {
+		return false
+	}
+
+	other := silentMember
+	if own.Acquainted {
+		other = cmp.Or(w.view.member(account, room), noMember)
+	}
+	return w.sight.showsFully(rec, own, other)
 }
 
 // HasMet reports whether the viewer and an account share a room, or have shared

@@ -146,7 +146,7 @@ func TestViewer_Random(t *testing.T) {
 				order := rnd.Perm(len(users))
 				w := v.Viewer(users[order[0]].Account, SeesNoAudience)
 				other := users[order[1]].Account
-				shows := func(room uint64) bool { return v.has(joinedRoomKey(other, room)) && w.seesAllMembers(room) }
+				shows := func(room uint64) bool { return v.has(joinedRoomKey(other, room)) && w.seesFully(room, other) }
 				meets := func(room uint64) bool { return w.hasMetIn(room, other) }
 
 				sees, _, _ := w.Sees(other)

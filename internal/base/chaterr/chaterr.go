@@ -145,6 +145,10 @@ var (
 	// read it. Read the message again.
 	ErrRevisionChanged = errors.New("the message was edited in the meantime")
 
+	// ErrChangedElsewhere means that the state is not what the request expects.
+	// Read it again, and ask the user anew.
+	ErrChangedElsewhere = errors.New("this was changed in the meantime")
+
 	// ErrStreamEnded means that a streamed message takes no more text, because
 	// a member has stopped it, or because it was finished or interrupted. Stop
 	// writing, or send a new message.

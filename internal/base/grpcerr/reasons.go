@@ -128,6 +128,7 @@ var mappings = []mapping{
 	{chaterr.ErrTooLate, "TOO_LATE", codes.FailedPrecondition, Rejected, provesNoEffect, 0},
 	{chaterr.ErrLegalHold, "LEGAL_HOLD", codes.FailedPrecondition, Rejected, provesNoEffect, 0},
 	{chaterr.ErrRevisionChanged, "REVISION_CHANGED", codes.Aborted, Rejected, provesNoEffect, 0},
+	{chaterr.ErrChangedElsewhere, "CHANGED_ELSEWHERE", codes.Aborted, Rejected, provesNoEffect, 0},
 	{chaterr.ErrStreamEnded, "STREAM_ENDED", codes.FailedPrecondition, Rejected, provesNoEffect, 0},
 	{chaterr.ErrSlowDown, "SLOW_DOWN", codes.ResourceExhausted, TooEarly, provesNoEffect, 0},
 	{chaterr.ErrRateLimited, "RATE_LIMITED", codes.ResourceExhausted, TooEarly, provesNothing, 0},

@@ -67,6 +67,10 @@ func hasUnknownFields[M proto.Message](m M) bool {
 	switch m := any(m).(type) {
 	case *Entry:
 		nested = slices.ContainsFunc(m.Commands, hasUnknownFields)
+	case *Command:
+		nested = m.Expected != nil && hasUnknownFields(m.Expected)
+	case *Expectation:
+		nested = m.Consequences != nil && hasUnknownFields(m.Consequences)
 	case *Room:
 		nested = m.Rules != nil && hasUnknownFields(m.Rules)
 	case *Member:

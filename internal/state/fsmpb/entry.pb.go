@@ -685,6 +685,7 @@ const (
 	Reason_REASON_BACKUP_DELETION_UNCONFIRMED Reason = 37
 	Reason_REASON_BACKUP_WINDOW_NOT_ALLOWED   Reason = 38
 	Reason_REASON_LEGAL_HOLD                  Reason = 39
+	Reason_REASON_CHANGED_ELSEWHERE           Reason = 40
 )
 
 // Enum value maps for Reason.
@@ -730,6 +731,7 @@ var (
 		37: "REASON_BACKUP_DELETION_UNCONFIRMED",
 		38: "REASON_BACKUP_WINDOW_NOT_ALLOWED",
 		39: "REASON_LEGAL_HOLD",
+		40: "REASON_CHANGED_ELSEWHERE",
 	}
 	Reason_value = map[string]int32{
 		"REASON_UNSPECIFIED":                 0,
@@ -772,6 +774,7 @@ var (
 		"REASON_BACKUP_DELETION_UNCONFIRMED": 37,
 		"REASON_BACKUP_WINDOW_NOT_ALLOWED":   38,
 		"REASON_LEGAL_HOLD":                  39,
+		"REASON_CHANGED_ELSEWHERE":           40,
 	}
 )
 
@@ -899,7 +902,14 @@ type Command struct {
 	// the command stores, and its quota applies even if it is a bot or the
 	// command is privileged. 0 means nobody. If the field is not set, the reply
 	// of a bot is on behalf of the user to whom it replies.
-	Requester     *uint64 `protobuf:"varint,10,opt,name=requester,proto3,oneof" json:"requester,omitempty"`
+	Requester *uint64 `protobuf:"varint,10,opt,name=requester,proto3,oneof" json:"requester,omitempty"`
+	// The last message of the room that the sender of a SendMessage has seen.
+	//
+	// This field and the next are not a part of the payload, so a retry is
+	// recognized without them. A node sets them only from feature level 4 on.
+	SeenSeq *uint64 `protobuf:"varint,11,opt,name=seen_seq,json=seenSeq,proto3,oneof" json:"seen_seq,omitempty"`
+	// The state rejects the command unless it meets this expectation.
+	Expected      *Expectation `protobuf:"bytes,12,opt,name=expected,proto3" json:"expected,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1004,6 +1014,166 @@ func (x *Command) GetRequester() uint64 {
 	return 0
 }
 
+func (x *Command) GetSeenSeq() uint64 {
+	if x != nil && x.SeenSeq != nil {
+		return *x.SeenSeq
+	}
+	return 0
+}
+
+func (x *Command) GetExpected() *Expectation {
+	if x != nil {
+		return x.Expected
+	}
+	return nil
+}
+
+// Expectation has the meaning of raftchat.v1.Expectation.
+type Expectation struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Role          Role                   `protobuf:"varint,1,opt,name=role,proto3,enum=raftchat.fsm.v1.Role" json:"role,omitempty"`
+	KeepsVersions *bool                  `protobuf:"varint,2,opt,name=keeps_versions,json=keepsVersions,proto3,oneof" json:"keeps_versions,omitempty"`
+	LegalHold     *bool                  `protobuf:"varint,3,opt,name=legal_hold,json=legalHold,proto3,oneof" json:"legal_hold,omitempty"`
+	Consequences  *Consequences          `protobuf:"bytes,4,opt,name=consequences,proto3" json:"consequences,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Expectation) Reset() {
+	*x = Expectation{}
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Expectation) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Expectation) ProtoMessage() {}
+
+func (x *Expectation) ProtoReflect() protoreflect.Message {
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Expectation.ProtoReflect.Descriptor instead.
+func (*Expectation) Descriptor() ([]byte, []int) {
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *Expectation) GetRole() Role {
+	if x != nil {
+		return x.Role
+	}
+	return Role_ROLE_UNSPECIFIED
+}
+
+func (x *Expectation) GetKeepsVersions() bool {
+	if x != nil && x.KeepsVersions != nil {
+		return *x.KeepsVersions
+	}
+	return false
+}
+
+func (x *Expectation) GetLegalHold() bool {
+	if x != nil && x.LegalHold != nil {
+		return *x.LegalHold
+	}
+	return false
+}
+
+func (x *Expectation) GetConsequences() *Consequences {
+	if x != nil {
+		return x.Consequences
+	}
+	return nil
+}
+
+// Consequences has the meaning of raftchat.v1.Consequences.
+type Consequences struct {
+	state            protoimpl.MessageState `protogen:"open.v1"`
+	DeletesRoom      bool                   `protobuf:"varint,1,opt,name=deletes_room,json=deletesRoom,proto3" json:"deletes_room,omitempty"`
+	DeletesRecord    bool                   `protobuf:"varint,2,opt,name=deletes_record,json=deletesRecord,proto3" json:"deletes_record,omitempty"`
+	NewOwner         *string                `protobuf:"bytes,3,opt,name=new_owner,json=newOwner,proto3,oneof" json:"new_owner,omitempty"`
+	EndedInvitations uint32                 `protobuf:"varint,4,opt,name=ended_invitations,json=endedInvitations,proto3" json:"ended_invitations,omitempty"`
+	RetentionMs      int64                  `protobuf:"varint,5,opt,name=retention_ms,json=retentionMs,proto3" json:"retention_ms,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
+}
+
+func (x *Consequences) Reset() {
+	*x = Consequences{}
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Consequences) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Consequences) ProtoMessage() {}
+
+func (x *Consequences) ProtoReflect() protoreflect.Message {
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Consequences.ProtoReflect.Descriptor instead.
+func (*Consequences) Descriptor() ([]byte, []int) {
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *Consequences) GetDeletesRoom() bool {
+	if x != nil {
+		return x.DeletesRoom
+	}
+	return false
+}
+
+func (x *Consequences) GetDeletesRecord() bool {
+	if x != nil {
+		return x.DeletesRecord
+	}
+	return false
+}
+
+func (x *Consequences) GetNewOwner() string {
+	if x != nil && x.NewOwner != nil {
+		return *x.NewOwner
+	}
+	return ""
+}
+
+func (x *Consequences) GetEndedInvitations() uint32 {
+	if x != nil {
+		return x.EndedInvitations
+	}
+	return 0
+}
+
+func (x *Consequences) GetRetentionMs() int64 {
+	if x != nil {
+		return x.RetentionMs
+	}
+	return 0
+}
+
 // ImportMessages adds old messages to a room. Only the application can propose
 // it. The command needs no operation ID, because it recognizes each message by
 // its key. Result.import_outcomes says what has become of each message.
@@ -1049,7 +1219,7 @@ type ImportMessages struct {
 
 func (x *ImportMessages) Reset() {
 	*x = ImportMessages{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[2]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1061,7 +1231,7 @@ func (x *ImportMessages) String() string {
 func (*ImportMessages) ProtoMessage() {}
 
 func (x *ImportMessages) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[2]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1074,7 +1244,7 @@ func (x *ImportMessages) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportMessages.ProtoReflect.Descriptor instead.
 func (*ImportMessages) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{2}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *ImportMessages) GetRoom() uint64 {
@@ -1199,7 +1369,7 @@ type FormCluster struct {
 
 func (x *FormCluster) Reset() {
 	*x = FormCluster{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[3]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1211,7 +1381,7 @@ func (x *FormCluster) String() string {
 func (*FormCluster) ProtoMessage() {}
 
 func (x *FormCluster) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[3]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1224,7 +1394,7 @@ func (x *FormCluster) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FormCluster.ProtoReflect.Descriptor instead.
 func (*FormCluster) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{3}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *FormCluster) GetClusterId() string {
@@ -1268,7 +1438,7 @@ type RegisterAccount struct {
 
 func (x *RegisterAccount) Reset() {
 	*x = RegisterAccount{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[4]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1280,7 +1450,7 @@ func (x *RegisterAccount) String() string {
 func (*RegisterAccount) ProtoMessage() {}
 
 func (x *RegisterAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[4]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1293,7 +1463,7 @@ func (x *RegisterAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RegisterAccount.ProtoReflect.Descriptor instead.
 func (*RegisterAccount) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{4}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *RegisterAccount) GetName() string {
@@ -1384,7 +1554,7 @@ type ChangePassword struct {
 
 func (x *ChangePassword) Reset() {
 	*x = ChangePassword{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[5]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1396,7 +1566,7 @@ func (x *ChangePassword) String() string {
 func (*ChangePassword) ProtoMessage() {}
 
 func (x *ChangePassword) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[5]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1409,7 +1579,7 @@ func (x *ChangePassword) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangePassword.ProtoReflect.Descriptor instead.
 func (*ChangePassword) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{5}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *ChangePassword) GetPasswordHash() string {
@@ -1455,7 +1625,7 @@ type DeleteAccount struct {
 
 func (x *DeleteAccount) Reset() {
 	*x = DeleteAccount{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[6]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1467,7 +1637,7 @@ func (x *DeleteAccount) String() string {
 func (*DeleteAccount) ProtoMessage() {}
 
 func (x *DeleteAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[6]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1480,7 +1650,7 @@ func (x *DeleteAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteAccount.ProtoReflect.Descriptor instead.
 func (*DeleteAccount) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{6}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *DeleteAccount) GetPasswordVersion() uint64 {
@@ -1519,7 +1689,7 @@ type UpdateAccount struct {
 
 func (x *UpdateAccount) Reset() {
 	*x = UpdateAccount{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[7]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1531,7 +1701,7 @@ func (x *UpdateAccount) String() string {
 func (*UpdateAccount) ProtoMessage() {}
 
 func (x *UpdateAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[7]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1544,7 +1714,7 @@ func (x *UpdateAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateAccount.ProtoReflect.Descriptor instead.
 func (*UpdateAccount) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{7}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *UpdateAccount) GetDisplayName() string {
@@ -1626,7 +1796,7 @@ type SetHostProfile struct {
 
 func (x *SetHostProfile) Reset() {
 	*x = SetHostProfile{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[8]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1638,7 +1808,7 @@ func (x *SetHostProfile) String() string {
 func (*SetHostProfile) ProtoMessage() {}
 
 func (x *SetHostProfile) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[8]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1651,7 +1821,7 @@ func (x *SetHostProfile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetHostProfile.ProtoReflect.Descriptor instead.
 func (*SetHostProfile) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{8}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *SetHostProfile) GetAccount() uint64 {
@@ -1715,7 +1885,7 @@ type BlockAccount struct {
 
 func (x *BlockAccount) Reset() {
 	*x = BlockAccount{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[9]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1727,7 +1897,7 @@ func (x *BlockAccount) String() string {
 func (*BlockAccount) ProtoMessage() {}
 
 func (x *BlockAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[9]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1740,7 +1910,7 @@ func (x *BlockAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BlockAccount.ProtoReflect.Descriptor instead.
 func (*BlockAccount) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{9}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *BlockAccount) GetName() string {
@@ -1775,7 +1945,7 @@ type CreateSession struct {
 
 func (x *CreateSession) Reset() {
 	*x = CreateSession{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[10]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1787,7 +1957,7 @@ func (x *CreateSession) String() string {
 func (*CreateSession) ProtoMessage() {}
 
 func (x *CreateSession) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[10]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1800,7 +1970,7 @@ func (x *CreateSession) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateSession.ProtoReflect.Descriptor instead.
 func (*CreateSession) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{10}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *CreateSession) GetAccount() uint64 {
@@ -1853,7 +2023,7 @@ type RevokeSession struct {
 
 func (x *RevokeSession) Reset() {
 	*x = RevokeSession{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[11]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1865,7 +2035,7 @@ func (x *RevokeSession) String() string {
 func (*RevokeSession) ProtoMessage() {}
 
 func (x *RevokeSession) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[11]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1878,7 +2048,7 @@ func (x *RevokeSession) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeSession.ProtoReflect.Descriptor instead.
 func (*RevokeSession) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{11}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *RevokeSession) GetAll() bool {
@@ -1916,7 +2086,7 @@ type UpdateSession struct {
 
 func (x *UpdateSession) Reset() {
 	*x = UpdateSession{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[12]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1928,7 +2098,7 @@ func (x *UpdateSession) String() string {
 func (*UpdateSession) ProtoMessage() {}
 
 func (x *UpdateSession) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[12]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1941,7 +2111,7 @@ func (x *UpdateSession) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateSession.ProtoReflect.Descriptor instead.
 func (*UpdateSession) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{12}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *UpdateSession) GetLabel() string {
@@ -1978,7 +2148,7 @@ type RemovePushToken struct {
 
 func (x *RemovePushToken) Reset() {
 	*x = RemovePushToken{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[13]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1990,7 +2160,7 @@ func (x *RemovePushToken) String() string {
 func (*RemovePushToken) ProtoMessage() {}
 
 func (x *RemovePushToken) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[13]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2003,7 +2173,7 @@ func (x *RemovePushToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemovePushToken.ProtoReflect.Descriptor instead.
 func (*RemovePushToken) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{13}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *RemovePushToken) GetName() string {
@@ -2032,7 +2202,7 @@ type OpenDirectRoom struct {
 
 func (x *OpenDirectRoom) Reset() {
 	*x = OpenDirectRoom{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[14]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2044,7 +2214,7 @@ func (x *OpenDirectRoom) String() string {
 func (*OpenDirectRoom) ProtoMessage() {}
 
 func (x *OpenDirectRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[14]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2057,7 +2227,7 @@ func (x *OpenDirectRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenDirectRoom.ProtoReflect.Descriptor instead.
 func (*OpenDirectRoom) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{14}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *OpenDirectRoom) GetName() string {
@@ -2087,7 +2257,7 @@ type CreateRoom struct {
 
 func (x *CreateRoom) Reset() {
 	*x = CreateRoom{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[15]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2099,7 +2269,7 @@ func (x *CreateRoom) String() string {
 func (*CreateRoom) ProtoMessage() {}
 
 func (x *CreateRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[15]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2112,7 +2282,7 @@ func (x *CreateRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateRoom.ProtoReflect.Descriptor instead.
 func (*CreateRoom) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{15}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *CreateRoom) GetName() string {
@@ -2182,7 +2352,7 @@ type JoinRoom struct {
 
 func (x *JoinRoom) Reset() {
 	*x = JoinRoom{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[16]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2194,7 +2364,7 @@ func (x *JoinRoom) String() string {
 func (*JoinRoom) ProtoMessage() {}
 
 func (x *JoinRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[16]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2207,7 +2377,7 @@ func (x *JoinRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinRoom.ProtoReflect.Descriptor instead.
 func (*JoinRoom) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{16}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *JoinRoom) GetRoom() uint64 {
@@ -2228,7 +2398,7 @@ type LeaveRoom struct {
 
 func (x *LeaveRoom) Reset() {
 	*x = LeaveRoom{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[17]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2240,7 +2410,7 @@ func (x *LeaveRoom) String() string {
 func (*LeaveRoom) ProtoMessage() {}
 
 func (x *LeaveRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[17]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2253,7 +2423,7 @@ func (x *LeaveRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaveRoom.ProtoReflect.Descriptor instead.
 func (*LeaveRoom) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{17}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *LeaveRoom) GetRoom() uint64 {
@@ -2274,7 +2444,7 @@ type ArchiveRoom struct {
 
 func (x *ArchiveRoom) Reset() {
 	*x = ArchiveRoom{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[18]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2286,7 +2456,7 @@ func (x *ArchiveRoom) String() string {
 func (*ArchiveRoom) ProtoMessage() {}
 
 func (x *ArchiveRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[18]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2299,7 +2469,7 @@ func (x *ArchiveRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveRoom.ProtoReflect.Descriptor instead.
 func (*ArchiveRoom) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{18}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *ArchiveRoom) GetRoom() uint64 {
@@ -2337,7 +2507,7 @@ type UpdateRoom struct {
 
 func (x *UpdateRoom) Reset() {
 	*x = UpdateRoom{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[19]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2349,7 +2519,7 @@ func (x *UpdateRoom) String() string {
 func (*UpdateRoom) ProtoMessage() {}
 
 func (x *UpdateRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[19]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2362,7 +2532,7 @@ func (x *UpdateRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateRoom.ProtoReflect.Descriptor instead.
 func (*UpdateRoom) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{19}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *UpdateRoom) GetRoom() uint64 {
@@ -2444,7 +2614,7 @@ type SetRole struct {
 
 func (x *SetRole) Reset() {
 	*x = SetRole{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[20]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2456,7 +2626,7 @@ func (x *SetRole) String() string {
 func (*SetRole) ProtoMessage() {}
 
 func (x *SetRole) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[20]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2469,7 +2639,7 @@ func (x *SetRole) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRole.ProtoReflect.Descriptor instead.
 func (*SetRole) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{20}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *SetRole) GetRoom() uint64 {
@@ -2514,7 +2684,7 @@ type UpdateNotificationSettings struct {
 
 func (x *UpdateNotificationSettings) Reset() {
 	*x = UpdateNotificationSettings{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[21]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2526,7 +2696,7 @@ func (x *UpdateNotificationSettings) String() string {
 func (*UpdateNotificationSettings) ProtoMessage() {}
 
 func (x *UpdateNotificationSettings) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[21]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2539,7 +2709,7 @@ func (x *UpdateNotificationSettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateNotificationSettings.ProtoReflect.Descriptor instead.
 func (*UpdateNotificationSettings) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{21}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *UpdateNotificationSettings) GetRoom() uint64 {
@@ -2576,7 +2746,7 @@ type NotificationSettings struct {
 
 func (x *NotificationSettings) Reset() {
 	*x = NotificationSettings{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[22]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2588,7 +2758,7 @@ func (x *NotificationSettings) String() string {
 func (*NotificationSettings) ProtoMessage() {}
 
 func (x *NotificationSettings) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[22]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2601,7 +2771,7 @@ func (x *NotificationSettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotificationSettings.ProtoReflect.Descriptor instead.
 func (*NotificationSettings) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{22}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *NotificationSettings) GetLevel() NotificationLevel {
@@ -2642,7 +2812,7 @@ type DeleteRoom struct {
 
 func (x *DeleteRoom) Reset() {
 	*x = DeleteRoom{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[23]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2654,7 +2824,7 @@ func (x *DeleteRoom) String() string {
 func (*DeleteRoom) ProtoMessage() {}
 
 func (x *DeleteRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[23]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2667,7 +2837,7 @@ func (x *DeleteRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteRoom.ProtoReflect.Descriptor instead.
 func (*DeleteRoom) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{23}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *DeleteRoom) GetRoom() uint64 {
@@ -2690,7 +2860,7 @@ type TrimRoom struct {
 
 func (x *TrimRoom) Reset() {
 	*x = TrimRoom{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[24]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2702,7 +2872,7 @@ func (x *TrimRoom) String() string {
 func (*TrimRoom) ProtoMessage() {}
 
 func (x *TrimRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[24]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2715,7 +2885,7 @@ func (x *TrimRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TrimRoom.ProtoReflect.Descriptor instead.
 func (*TrimRoom) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{24}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *TrimRoom) GetRoom() uint64 {
@@ -2743,7 +2913,7 @@ type CleanRoom struct {
 
 func (x *CleanRoom) Reset() {
 	*x = CleanRoom{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[25]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2755,7 +2925,7 @@ func (x *CleanRoom) String() string {
 func (*CleanRoom) ProtoMessage() {}
 
 func (x *CleanRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[25]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2768,7 +2938,7 @@ func (x *CleanRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CleanRoom.ProtoReflect.Descriptor instead.
 func (*CleanRoom) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{25}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *CleanRoom) GetRoom() uint64 {
@@ -2791,7 +2961,7 @@ type EraseMessages struct {
 
 func (x *EraseMessages) Reset() {
 	*x = EraseMessages{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[26]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2803,7 +2973,7 @@ func (x *EraseMessages) String() string {
 func (*EraseMessages) ProtoMessage() {}
 
 func (x *EraseMessages) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[26]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2816,7 +2986,7 @@ func (x *EraseMessages) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EraseMessages.ProtoReflect.Descriptor instead.
 func (*EraseMessages) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{26}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *EraseMessages) GetAccount() uint64 {
@@ -2851,7 +3021,7 @@ type CleanAccount struct {
 
 func (x *CleanAccount) Reset() {
 	*x = CleanAccount{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[27]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2863,7 +3033,7 @@ func (x *CleanAccount) String() string {
 func (*CleanAccount) ProtoMessage() {}
 
 func (x *CleanAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[27]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2876,7 +3046,7 @@ func (x *CleanAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CleanAccount.ProtoReflect.Descriptor instead.
 func (*CleanAccount) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{27}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *CleanAccount) GetAccount() uint64 {
@@ -2902,7 +3072,7 @@ type CleanRevocation struct {
 
 func (x *CleanRevocation) Reset() {
 	*x = CleanRevocation{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[28]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2914,7 +3084,7 @@ func (x *CleanRevocation) String() string {
 func (*CleanRevocation) ProtoMessage() {}
 
 func (x *CleanRevocation) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[28]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2927,7 +3097,7 @@ func (x *CleanRevocation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CleanRevocation.ProtoReflect.Descriptor instead.
 func (*CleanRevocation) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{28}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *CleanRevocation) GetRoom() uint64 {
@@ -2961,7 +3131,7 @@ type CleanReactions struct {
 
 func (x *CleanReactions) Reset() {
 	*x = CleanReactions{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[29]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2973,7 +3143,7 @@ func (x *CleanReactions) String() string {
 func (*CleanReactions) ProtoMessage() {}
 
 func (x *CleanReactions) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[29]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2986,7 +3156,7 @@ func (x *CleanReactions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CleanReactions.ProtoReflect.Descriptor instead.
 func (*CleanReactions) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{29}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *CleanReactions) GetRoom() uint64 {
@@ -3034,7 +3204,7 @@ type ExpireOperations struct {
 
 func (x *ExpireOperations) Reset() {
 	*x = ExpireOperations{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[30]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3046,7 +3216,7 @@ func (x *ExpireOperations) String() string {
 func (*ExpireOperations) ProtoMessage() {}
 
 func (x *ExpireOperations) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[30]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3059,7 +3229,7 @@ func (x *ExpireOperations) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpireOperations.ProtoReflect.Descriptor instead.
 func (*ExpireOperations) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{30}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{32}
 }
 
 // Rules contains the lowest role that each action in a room needs. An
@@ -3096,7 +3266,7 @@ type Rules struct {
 
 func (x *Rules) Reset() {
 	*x = Rules{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[31]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3108,7 +3278,7 @@ func (x *Rules) String() string {
 func (*Rules) ProtoMessage() {}
 
 func (x *Rules) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[31]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3121,7 +3291,7 @@ func (x *Rules) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rules.ProtoReflect.Descriptor instead.
 func (*Rules) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{31}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Rules) GetSend() Role {
@@ -3239,7 +3409,7 @@ type SendMessage struct {
 
 func (x *SendMessage) Reset() {
 	*x = SendMessage{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[32]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3251,7 +3421,7 @@ func (x *SendMessage) String() string {
 func (*SendMessage) ProtoMessage() {}
 
 func (x *SendMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[32]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3264,7 +3434,7 @@ func (x *SendMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SendMessage.ProtoReflect.Descriptor instead.
 func (*SendMessage) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{32}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *SendMessage) GetTarget() isSendMessage_Target {
@@ -3433,7 +3603,7 @@ type AppendMessage struct {
 
 func (x *AppendMessage) Reset() {
 	*x = AppendMessage{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[33]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3445,7 +3615,7 @@ func (x *AppendMessage) String() string {
 func (*AppendMessage) ProtoMessage() {}
 
 func (x *AppendMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[33]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3458,7 +3628,7 @@ func (x *AppendMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AppendMessage.ProtoReflect.Descriptor instead.
 func (*AppendMessage) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{33}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *AppendMessage) GetRoom() uint64 {
@@ -3521,7 +3691,7 @@ type StopMessage struct {
 
 func (x *StopMessage) Reset() {
 	*x = StopMessage{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[34]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3533,7 +3703,7 @@ func (x *StopMessage) String() string {
 func (*StopMessage) ProtoMessage() {}
 
 func (x *StopMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[34]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3546,7 +3716,7 @@ func (x *StopMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StopMessage.ProtoReflect.Descriptor instead.
 func (*StopMessage) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{34}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *StopMessage) GetRoom() uint64 {
@@ -3575,7 +3745,7 @@ type InterruptMessages struct {
 
 func (x *InterruptMessages) Reset() {
 	*x = InterruptMessages{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[35]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3587,7 +3757,7 @@ func (x *InterruptMessages) String() string {
 func (*InterruptMessages) ProtoMessage() {}
 
 func (x *InterruptMessages) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[35]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3600,7 +3770,7 @@ func (x *InterruptMessages) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InterruptMessages.ProtoReflect.Descriptor instead.
 func (*InterruptMessages) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{35}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *InterruptMessages) GetMessages() []*InterruptMessages_Message {
@@ -3631,7 +3801,7 @@ type Attachment struct {
 
 func (x *Attachment) Reset() {
 	*x = Attachment{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[36]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3643,7 +3813,7 @@ func (x *Attachment) String() string {
 func (*Attachment) ProtoMessage() {}
 
 func (x *Attachment) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[36]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3656,7 +3826,7 @@ func (x *Attachment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attachment.ProtoReflect.Descriptor instead.
 func (*Attachment) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{36}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Attachment) GetUri() string {
@@ -3739,7 +3909,7 @@ type ReserveFile struct {
 
 func (x *ReserveFile) Reset() {
 	*x = ReserveFile{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[37]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3751,7 +3921,7 @@ func (x *ReserveFile) String() string {
 func (*ReserveFile) ProtoMessage() {}
 
 func (x *ReserveFile) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[37]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3764,7 +3934,7 @@ func (x *ReserveFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReserveFile.ProtoReflect.Descriptor instead.
 func (*ReserveFile) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{37}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *ReserveFile) GetId() string {
@@ -3812,7 +3982,7 @@ type ConfirmFile struct {
 
 func (x *ConfirmFile) Reset() {
 	*x = ConfirmFile{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[38]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3824,7 +3994,7 @@ func (x *ConfirmFile) String() string {
 func (*ConfirmFile) ProtoMessage() {}
 
 func (x *ConfirmFile) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[38]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3837,7 +4007,7 @@ func (x *ConfirmFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConfirmFile.ProtoReflect.Descriptor instead.
 func (*ConfirmFile) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{38}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *ConfirmFile) GetId() string {
@@ -3887,7 +4057,7 @@ type AbandonFiles struct {
 
 func (x *AbandonFiles) Reset() {
 	*x = AbandonFiles{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[39]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3899,7 +4069,7 @@ func (x *AbandonFiles) String() string {
 func (*AbandonFiles) ProtoMessage() {}
 
 func (x *AbandonFiles) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[39]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3912,7 +4082,7 @@ func (x *AbandonFiles) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AbandonFiles.ProtoReflect.Descriptor instead.
 func (*AbandonFiles) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{39}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *AbandonFiles) GetIds() []string {
@@ -3933,7 +4103,7 @@ type QueueOrphanFiles struct {
 
 func (x *QueueOrphanFiles) Reset() {
 	*x = QueueOrphanFiles{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[40]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3945,7 +4115,7 @@ func (x *QueueOrphanFiles) String() string {
 func (*QueueOrphanFiles) ProtoMessage() {}
 
 func (x *QueueOrphanFiles) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[40]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3958,7 +4128,7 @@ func (x *QueueOrphanFiles) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueueOrphanFiles.ProtoReflect.Descriptor instead.
 func (*QueueOrphanFiles) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{40}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *QueueOrphanFiles) GetIds() []string {
@@ -3979,7 +4149,7 @@ type ForgetFiles struct {
 
 func (x *ForgetFiles) Reset() {
 	*x = ForgetFiles{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[41]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3991,7 +4161,7 @@ func (x *ForgetFiles) String() string {
 func (*ForgetFiles) ProtoMessage() {}
 
 func (x *ForgetFiles) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[41]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4004,7 +4174,7 @@ func (x *ForgetFiles) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForgetFiles.ProtoReflect.Descriptor instead.
 func (*ForgetFiles) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{41}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *ForgetFiles) GetIds() []string {
@@ -4035,7 +4205,7 @@ type UpdateMessage struct {
 
 func (x *UpdateMessage) Reset() {
 	*x = UpdateMessage{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[42]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4047,7 +4217,7 @@ func (x *UpdateMessage) String() string {
 func (*UpdateMessage) ProtoMessage() {}
 
 func (x *UpdateMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[42]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4060,7 +4230,7 @@ func (x *UpdateMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateMessage.ProtoReflect.Descriptor instead.
 func (*UpdateMessage) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{42}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *UpdateMessage) GetRoom() uint64 {
@@ -4140,7 +4310,7 @@ type DeleteMessages struct {
 
 func (x *DeleteMessages) Reset() {
 	*x = DeleteMessages{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[43]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4152,7 +4322,7 @@ func (x *DeleteMessages) String() string {
 func (*DeleteMessages) ProtoMessage() {}
 
 func (x *DeleteMessages) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[43]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4165,7 +4335,7 @@ func (x *DeleteMessages) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteMessages.ProtoReflect.Descriptor instead.
 func (*DeleteMessages) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{43}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *DeleteMessages) GetRoom() uint64 {
@@ -4205,7 +4375,7 @@ type React struct {
 
 func (x *React) Reset() {
 	*x = React{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[44]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4217,7 +4387,7 @@ func (x *React) String() string {
 func (*React) ProtoMessage() {}
 
 func (x *React) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[44]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4230,7 +4400,7 @@ func (x *React) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use React.ProtoReflect.Descriptor instead.
 func (*React) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{44}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *React) GetRoom() uint64 {
@@ -4280,7 +4450,7 @@ type PinMessage struct {
 
 func (x *PinMessage) Reset() {
 	*x = PinMessage{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[45]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4292,7 +4462,7 @@ func (x *PinMessage) String() string {
 func (*PinMessage) ProtoMessage() {}
 
 func (x *PinMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[45]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4305,7 +4475,7 @@ func (x *PinMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PinMessage.ProtoReflect.Descriptor instead.
 func (*PinMessage) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{45}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *PinMessage) GetRoom() uint64 {
@@ -4342,7 +4512,7 @@ type SaveMessage struct {
 
 func (x *SaveMessage) Reset() {
 	*x = SaveMessage{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[46]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4354,7 +4524,7 @@ func (x *SaveMessage) String() string {
 func (*SaveMessage) ProtoMessage() {}
 
 func (x *SaveMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[46]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4367,7 +4537,7 @@ func (x *SaveMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SaveMessage.ProtoReflect.Descriptor instead.
 func (*SaveMessage) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{46}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *SaveMessage) GetRoom() uint64 {
@@ -4403,7 +4573,7 @@ type ReportMessage struct {
 
 func (x *ReportMessage) Reset() {
 	*x = ReportMessage{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[47]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4415,7 +4585,7 @@ func (x *ReportMessage) String() string {
 func (*ReportMessage) ProtoMessage() {}
 
 func (x *ReportMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[47]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4428,7 +4598,7 @@ func (x *ReportMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportMessage.ProtoReflect.Descriptor instead.
 func (*ReportMessage) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{47}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *ReportMessage) GetRoom() uint64 {
@@ -4462,7 +4632,7 @@ type DeleteReports struct {
 
 func (x *DeleteReports) Reset() {
 	*x = DeleteReports{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[48]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4474,7 +4644,7 @@ func (x *DeleteReports) String() string {
 func (*DeleteReports) ProtoMessage() {}
 
 func (x *DeleteReports) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[48]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4487,7 +4657,7 @@ func (x *DeleteReports) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteReports.ProtoReflect.Descriptor instead.
 func (*DeleteReports) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{48}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *DeleteReports) GetReports() []uint64 {
@@ -4510,7 +4680,7 @@ type RegisterSink struct {
 
 func (x *RegisterSink) Reset() {
 	*x = RegisterSink{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[49]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4522,7 +4692,7 @@ func (x *RegisterSink) String() string {
 func (*RegisterSink) ProtoMessage() {}
 
 func (x *RegisterSink) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[49]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4535,7 +4705,7 @@ func (x *RegisterSink) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RegisterSink.ProtoReflect.Descriptor instead.
 func (*RegisterSink) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{49}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *RegisterSink) GetName() string {
@@ -4565,7 +4735,7 @@ type AdvanceSink struct {
 
 func (x *AdvanceSink) Reset() {
 	*x = AdvanceSink{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[50]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4577,7 +4747,7 @@ func (x *AdvanceSink) String() string {
 func (*AdvanceSink) ProtoMessage() {}
 
 func (x *AdvanceSink) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[50]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4590,7 +4760,7 @@ func (x *AdvanceSink) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdvanceSink.ProtoReflect.Descriptor instead.
 func (*AdvanceSink) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{50}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *AdvanceSink) GetName() string {
@@ -4630,7 +4800,7 @@ type SkipSinkEvents struct {
 
 func (x *SkipSinkEvents) Reset() {
 	*x = SkipSinkEvents{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[51]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4642,7 +4812,7 @@ func (x *SkipSinkEvents) String() string {
 func (*SkipSinkEvents) ProtoMessage() {}
 
 func (x *SkipSinkEvents) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[51]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4655,7 +4825,7 @@ func (x *SkipSinkEvents) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SkipSinkEvents.ProtoReflect.Descriptor instead.
 func (*SkipSinkEvents) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{51}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *SkipSinkEvents) GetName() string {
@@ -4695,7 +4865,7 @@ type TrimSinkEvents struct {
 
 func (x *TrimSinkEvents) Reset() {
 	*x = TrimSinkEvents{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[52]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4707,7 +4877,7 @@ func (x *TrimSinkEvents) String() string {
 func (*TrimSinkEvents) ProtoMessage() {}
 
 func (x *TrimSinkEvents) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[52]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4720,7 +4890,7 @@ func (x *TrimSinkEvents) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TrimSinkEvents.ProtoReflect.Descriptor instead.
 func (*TrimSinkEvents) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{52}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{54}
 }
 
 // RecordRejection ends an operation that the application has rejected. An
@@ -4735,7 +4905,7 @@ type RecordRejection struct {
 
 func (x *RecordRejection) Reset() {
 	*x = RecordRejection{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[53]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4747,7 +4917,7 @@ func (x *RecordRejection) String() string {
 func (*RecordRejection) ProtoMessage() {}
 
 func (x *RecordRejection) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[53]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4760,7 +4930,7 @@ func (x *RecordRejection) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordRejection.ProtoReflect.Descriptor instead.
 func (*RecordRejection) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{53}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{55}
 }
 
 // HideMessages hides messages from the caller. Other members still see them.
@@ -4775,7 +4945,7 @@ type HideMessages struct {
 
 func (x *HideMessages) Reset() {
 	*x = HideMessages{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[54]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4787,7 +4957,7 @@ func (x *HideMessages) String() string {
 func (*HideMessages) ProtoMessage() {}
 
 func (x *HideMessages) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[54]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4800,7 +4970,7 @@ func (x *HideMessages) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HideMessages.ProtoReflect.Descriptor instead.
 func (*HideMessages) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{54}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *HideMessages) GetRoom() uint64 {
@@ -4829,7 +4999,7 @@ type MarkRead struct {
 
 func (x *MarkRead) Reset() {
 	*x = MarkRead{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[55]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4841,7 +5011,7 @@ func (x *MarkRead) String() string {
 func (*MarkRead) ProtoMessage() {}
 
 func (x *MarkRead) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[55]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4854,7 +5024,7 @@ func (x *MarkRead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MarkRead.ProtoReflect.Descriptor instead.
 func (*MarkRead) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{55}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *MarkRead) GetRoom() uint64 {
@@ -4886,7 +5056,7 @@ type RaiseLevel struct {
 
 func (x *RaiseLevel) Reset() {
 	*x = RaiseLevel{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[56]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4898,7 +5068,7 @@ func (x *RaiseLevel) String() string {
 func (*RaiseLevel) ProtoMessage() {}
 
 func (x *RaiseLevel) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[56]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4911,7 +5081,7 @@ func (x *RaiseLevel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaiseLevel.ProtoReflect.Descriptor instead.
 func (*RaiseLevel) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{56}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *RaiseLevel) GetLevel() uint32 {
@@ -4945,7 +5115,7 @@ type RecordStateHash struct {
 
 func (x *RecordStateHash) Reset() {
 	*x = RecordStateHash{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[57]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4957,7 +5127,7 @@ func (x *RecordStateHash) String() string {
 func (*RecordStateHash) ProtoMessage() {}
 
 func (x *RecordStateHash) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[57]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4970,7 +5140,7 @@ func (x *RecordStateHash) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordStateHash.ProtoReflect.Descriptor instead.
 func (*RecordStateHash) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{57}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{59}
 }
 
 // VerifyState contains the hash that most voters have recorded. A node
@@ -4987,7 +5157,7 @@ type VerifyState struct {
 
 func (x *VerifyState) Reset() {
 	*x = VerifyState{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[58]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4999,7 +5169,7 @@ func (x *VerifyState) String() string {
 func (*VerifyState) ProtoMessage() {}
 
 func (x *VerifyState) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[58]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5012,7 +5182,7 @@ func (x *VerifyState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VerifyState.ProtoReflect.Descriptor instead.
 func (*VerifyState) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{58}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *VerifyState) GetIndex() uint64 {
@@ -5042,7 +5212,7 @@ type ReplaceBackupKey struct {
 
 func (x *ReplaceBackupKey) Reset() {
 	*x = ReplaceBackupKey{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[59]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5054,7 +5224,7 @@ func (x *ReplaceBackupKey) String() string {
 func (*ReplaceBackupKey) ProtoMessage() {}
 
 func (x *ReplaceBackupKey) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[59]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5067,7 +5237,7 @@ func (x *ReplaceBackupKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplaceBackupKey.ProtoReflect.Descriptor instead.
 func (*ReplaceBackupKey) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{59}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *ReplaceBackupKey) GetOldIndex() uint64 {
@@ -5099,7 +5269,7 @@ type RemoveServers struct {
 
 func (x *RemoveServers) Reset() {
 	*x = RemoveServers{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[60]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5111,7 +5281,7 @@ func (x *RemoveServers) String() string {
 func (*RemoveServers) ProtoMessage() {}
 
 func (x *RemoveServers) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[60]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5124,7 +5294,7 @@ func (x *RemoveServers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveServers.ProtoReflect.Descriptor instead.
 func (*RemoveServers) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{60}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *RemoveServers) GetServerIds() []string {
@@ -5152,7 +5322,7 @@ type KeepServers struct {
 
 func (x *KeepServers) Reset() {
 	*x = KeepServers{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[61]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5164,7 +5334,7 @@ func (x *KeepServers) String() string {
 func (*KeepServers) ProtoMessage() {}
 
 func (x *KeepServers) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[61]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5177,7 +5347,7 @@ func (x *KeepServers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeepServers.ProtoReflect.Descriptor instead.
 func (*KeepServers) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{61}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *KeepServers) GetServerIds() []string {
@@ -5203,7 +5373,7 @@ type ReplaceBucketGeneration struct {
 
 func (x *ReplaceBucketGeneration) Reset() {
 	*x = ReplaceBucketGeneration{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[62]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5215,7 +5385,7 @@ func (x *ReplaceBucketGeneration) String() string {
 func (*ReplaceBucketGeneration) ProtoMessage() {}
 
 func (x *ReplaceBucketGeneration) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[62]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5228,7 +5398,7 @@ func (x *ReplaceBucketGeneration) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplaceBucketGeneration.ProtoReflect.Descriptor instead.
 func (*ReplaceBucketGeneration) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{62}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *ReplaceBucketGeneration) GetOldId() string {
@@ -5269,7 +5439,7 @@ type CreateGuest struct {
 
 func (x *CreateGuest) Reset() {
 	*x = CreateGuest{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[63]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5281,7 +5451,7 @@ func (x *CreateGuest) String() string {
 func (*CreateGuest) ProtoMessage() {}
 
 func (x *CreateGuest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[63]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5294,7 +5464,7 @@ func (x *CreateGuest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateGuest.ProtoReflect.Descriptor instead.
 func (*CreateGuest) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{63}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *CreateGuest) GetName() string {
@@ -5343,7 +5513,7 @@ type RenewSession struct {
 
 func (x *RenewSession) Reset() {
 	*x = RenewSession{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[64]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5355,7 +5525,7 @@ func (x *RenewSession) String() string {
 func (*RenewSession) ProtoMessage() {}
 
 func (x *RenewSession) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[64]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5368,7 +5538,7 @@ func (x *RenewSession) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewSession.ProtoReflect.Descriptor instead.
 func (*RenewSession) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{64}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{66}
 }
 
 // ExpireGuest deletes an account if it is that of a guest who has not used it
@@ -5382,7 +5552,7 @@ type ExpireGuest struct {
 
 func (x *ExpireGuest) Reset() {
 	*x = ExpireGuest{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[65]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5394,7 +5564,7 @@ func (x *ExpireGuest) String() string {
 func (*ExpireGuest) ProtoMessage() {}
 
 func (x *ExpireGuest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[65]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5407,7 +5577,7 @@ func (x *ExpireGuest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpireGuest.ProtoReflect.Descriptor instead.
 func (*ExpireGuest) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{65}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *ExpireGuest) GetAccount() uint64 {
@@ -5428,7 +5598,7 @@ type ExpireInvitations struct {
 
 func (x *ExpireInvitations) Reset() {
 	*x = ExpireInvitations{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[66]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5440,7 +5610,7 @@ func (x *ExpireInvitations) String() string {
 func (*ExpireInvitations) ProtoMessage() {}
 
 func (x *ExpireInvitations) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[66]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5453,7 +5623,7 @@ func (x *ExpireInvitations) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpireInvitations.ProtoReflect.Descriptor instead.
 func (*ExpireInvitations) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{66}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *ExpireInvitations) GetBeforeMs() int64 {
@@ -5475,7 +5645,7 @@ type ExpireNames struct {
 
 func (x *ExpireNames) Reset() {
 	*x = ExpireNames{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[67]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5487,7 +5657,7 @@ func (x *ExpireNames) String() string {
 func (*ExpireNames) ProtoMessage() {}
 
 func (x *ExpireNames) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[67]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5500,7 +5670,7 @@ func (x *ExpireNames) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpireNames.ProtoReflect.Descriptor instead.
 func (*ExpireNames) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{67}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *ExpireNames) GetBeforeMs() int64 {
@@ -5538,7 +5708,7 @@ type AdminUpdateAccount struct {
 
 func (x *AdminUpdateAccount) Reset() {
 	*x = AdminUpdateAccount{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[68]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5550,7 +5720,7 @@ func (x *AdminUpdateAccount) String() string {
 func (*AdminUpdateAccount) ProtoMessage() {}
 
 func (x *AdminUpdateAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[68]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5563,7 +5733,7 @@ func (x *AdminUpdateAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminUpdateAccount.ProtoReflect.Descriptor instead.
 func (*AdminUpdateAccount) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{68}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *AdminUpdateAccount) GetName() string {
@@ -5655,7 +5825,7 @@ type AdminCreateToken struct {
 
 func (x *AdminCreateToken) Reset() {
 	*x = AdminCreateToken{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[69]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5667,7 +5837,7 @@ func (x *AdminCreateToken) String() string {
 func (*AdminCreateToken) ProtoMessage() {}
 
 func (x *AdminCreateToken) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[69]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5680,7 +5850,7 @@ func (x *AdminCreateToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminCreateToken.ProtoReflect.Descriptor instead.
 func (*AdminCreateToken) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{69}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *AdminCreateToken) GetName() string {
@@ -5716,7 +5886,7 @@ type AdminDeleteAccount struct {
 
 func (x *AdminDeleteAccount) Reset() {
 	*x = AdminDeleteAccount{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[70]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5728,7 +5898,7 @@ func (x *AdminDeleteAccount) String() string {
 func (*AdminDeleteAccount) ProtoMessage() {}
 
 func (x *AdminDeleteAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[70]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5741,7 +5911,7 @@ func (x *AdminDeleteAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminDeleteAccount.ProtoReflect.Descriptor instead.
 func (*AdminDeleteAccount) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{70}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *AdminDeleteAccount) GetName() string {
@@ -5771,7 +5941,7 @@ type AdminReleaseName struct {
 
 func (x *AdminReleaseName) Reset() {
 	*x = AdminReleaseName{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[71]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5783,7 +5953,7 @@ func (x *AdminReleaseName) String() string {
 func (*AdminReleaseName) ProtoMessage() {}
 
 func (x *AdminReleaseName) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[71]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5796,7 +5966,7 @@ func (x *AdminReleaseName) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminReleaseName.ProtoReflect.Descriptor instead.
 func (*AdminReleaseName) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{71}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *AdminReleaseName) GetSkeleton() string {
@@ -5826,7 +5996,7 @@ type AdminSetRole struct {
 
 func (x *AdminSetRole) Reset() {
 	*x = AdminSetRole{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[72]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5838,7 +6008,7 @@ func (x *AdminSetRole) String() string {
 func (*AdminSetRole) ProtoMessage() {}
 
 func (x *AdminSetRole) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[72]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5851,7 +6021,7 @@ func (x *AdminSetRole) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminSetRole.ProtoReflect.Descriptor instead.
 func (*AdminSetRole) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{72}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *AdminSetRole) GetRoom() uint64 {
@@ -5892,7 +6062,7 @@ type AdminDeleteRoom struct {
 
 func (x *AdminDeleteRoom) Reset() {
 	*x = AdminDeleteRoom{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[73]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5904,7 +6074,7 @@ func (x *AdminDeleteRoom) String() string {
 func (*AdminDeleteRoom) ProtoMessage() {}
 
 func (x *AdminDeleteRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[73]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5917,7 +6087,7 @@ func (x *AdminDeleteRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminDeleteRoom.ProtoReflect.Descriptor instead.
 func (*AdminDeleteRoom) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{73}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *AdminDeleteRoom) GetRoom() uint64 {
@@ -5940,7 +6110,7 @@ type AdminSetRecordKeeping struct {
 
 func (x *AdminSetRecordKeeping) Reset() {
 	*x = AdminSetRecordKeeping{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[74]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5952,7 +6122,7 @@ func (x *AdminSetRecordKeeping) String() string {
 func (*AdminSetRecordKeeping) ProtoMessage() {}
 
 func (x *AdminSetRecordKeeping) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[74]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5965,7 +6135,7 @@ func (x *AdminSetRecordKeeping) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminSetRecordKeeping.ProtoReflect.Descriptor instead.
 func (*AdminSetRecordKeeping) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{74}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *AdminSetRecordKeeping) GetRoom() uint64 {
@@ -6002,7 +6172,7 @@ type AdminDeleteMessages struct {
 
 func (x *AdminDeleteMessages) Reset() {
 	*x = AdminDeleteMessages{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[75]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6014,7 +6184,7 @@ func (x *AdminDeleteMessages) String() string {
 func (*AdminDeleteMessages) ProtoMessage() {}
 
 func (x *AdminDeleteMessages) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[75]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6027,7 +6197,7 @@ func (x *AdminDeleteMessages) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminDeleteMessages.ProtoReflect.Descriptor instead.
 func (*AdminDeleteMessages) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{75}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *AdminDeleteMessages) GetRoom() uint64 {
@@ -6062,7 +6232,7 @@ type AdminResolveReport struct {
 
 func (x *AdminResolveReport) Reset() {
 	*x = AdminResolveReport{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[76]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6074,7 +6244,7 @@ func (x *AdminResolveReport) String() string {
 func (*AdminResolveReport) ProtoMessage() {}
 
 func (x *AdminResolveReport) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[76]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6087,7 +6257,7 @@ func (x *AdminResolveReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminResolveReport.ProtoReflect.Descriptor instead.
 func (*AdminResolveReport) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{76}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *AdminResolveReport) GetReport() uint64 {
@@ -6119,7 +6289,7 @@ type AdminUpdateSettings struct {
 
 func (x *AdminUpdateSettings) Reset() {
 	*x = AdminUpdateSettings{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[77]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6131,7 +6301,7 @@ func (x *AdminUpdateSettings) String() string {
 func (*AdminUpdateSettings) ProtoMessage() {}
 
 func (x *AdminUpdateSettings) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[77]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6144,7 +6314,7 @@ func (x *AdminUpdateSettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminUpdateSettings.ProtoReflect.Descriptor instead.
 func (*AdminUpdateSettings) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{77}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *AdminUpdateSettings) GetSettings() *Settings {
@@ -6182,7 +6352,7 @@ type ExtendBackupWindow struct {
 
 func (x *ExtendBackupWindow) Reset() {
 	*x = ExtendBackupWindow{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[78]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6194,7 +6364,7 @@ func (x *ExtendBackupWindow) String() string {
 func (*ExtendBackupWindow) ProtoMessage() {}
 
 func (x *ExtendBackupWindow) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[78]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6207,7 +6377,7 @@ func (x *ExtendBackupWindow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExtendBackupWindow.ProtoReflect.Descriptor instead.
 func (*ExtendBackupWindow) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{78}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *ExtendBackupWindow) GetWindowMs() int64 {
@@ -6239,7 +6409,7 @@ type BackupWindow struct {
 
 func (x *BackupWindow) Reset() {
 	*x = BackupWindow{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[79]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6251,7 +6421,7 @@ func (x *BackupWindow) String() string {
 func (*BackupWindow) ProtoMessage() {}
 
 func (x *BackupWindow) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[79]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6264,7 +6434,7 @@ func (x *BackupWindow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupWindow.ProtoReflect.Descriptor instead.
 func (*BackupWindow) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{79}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *BackupWindow) GetWindowMs() int64 {
@@ -6318,7 +6488,7 @@ type EnsureRoom struct {
 
 func (x *EnsureRoom) Reset() {
 	*x = EnsureRoom{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[80]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6330,7 +6500,7 @@ func (x *EnsureRoom) String() string {
 func (*EnsureRoom) ProtoMessage() {}
 
 func (x *EnsureRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[80]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6343,7 +6513,7 @@ func (x *EnsureRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EnsureRoom.ProtoReflect.Descriptor instead.
 func (*EnsureRoom) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{80}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *EnsureRoom) GetKey() string {
@@ -6435,7 +6605,7 @@ type RemoveMembers struct {
 
 func (x *RemoveMembers) Reset() {
 	*x = RemoveMembers{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[81]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6447,7 +6617,7 @@ func (x *RemoveMembers) String() string {
 func (*RemoveMembers) ProtoMessage() {}
 
 func (x *RemoveMembers) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[81]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6460,7 +6630,7 @@ func (x *RemoveMembers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveMembers.ProtoReflect.Descriptor instead.
 func (*RemoveMembers) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{81}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *RemoveMembers) GetRoom() uint64 {
@@ -6490,7 +6660,7 @@ type PostMessage struct {
 
 func (x *PostMessage) Reset() {
 	*x = PostMessage{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[82]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6502,7 +6672,7 @@ func (x *PostMessage) String() string {
 func (*PostMessage) ProtoMessage() {}
 
 func (x *PostMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[82]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6515,7 +6685,7 @@ func (x *PostMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PostMessage.ProtoReflect.Descriptor instead.
 func (*PostMessage) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{82}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *PostMessage) GetMessage() *SendMessage {
@@ -6542,7 +6712,7 @@ type UpdatePost struct {
 
 func (x *UpdatePost) Reset() {
 	*x = UpdatePost{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[83]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6554,7 +6724,7 @@ func (x *UpdatePost) String() string {
 func (*UpdatePost) ProtoMessage() {}
 
 func (x *UpdatePost) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[83]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6567,7 +6737,7 @@ func (x *UpdatePost) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdatePost.ProtoReflect.Descriptor instead.
 func (*UpdatePost) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{83}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *UpdatePost) GetUpdate() *UpdateMessage {
@@ -6587,7 +6757,7 @@ type AppendPost struct {
 
 func (x *AppendPost) Reset() {
 	*x = AppendPost{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[84]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6599,7 +6769,7 @@ func (x *AppendPost) String() string {
 func (*AppendPost) ProtoMessage() {}
 
 func (x *AppendPost) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[84]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6612,7 +6782,7 @@ func (x *AppendPost) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AppendPost.ProtoReflect.Descriptor instead.
 func (*AppendPost) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{84}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *AppendPost) GetAppend() *AppendMessage {
@@ -6650,7 +6820,7 @@ type Settings struct {
 
 func (x *Settings) Reset() {
 	*x = Settings{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[85]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6662,7 +6832,7 @@ func (x *Settings) String() string {
 func (*Settings) ProtoMessage() {}
 
 func (x *Settings) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[85]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6675,7 +6845,7 @@ func (x *Settings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Settings.ProtoReflect.Descriptor instead.
 func (*Settings) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{85}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *Settings) GetEditWindowMs() int64 {
@@ -6795,7 +6965,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[86]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6807,7 +6977,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[86]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6820,7 +6990,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{86}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *Result) GetReason() Reason {
@@ -6942,7 +7112,7 @@ type ImportMessages_Details struct {
 
 func (x *ImportMessages_Details) Reset() {
 	*x = ImportMessages_Details{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[87]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6954,7 +7124,7 @@ func (x *ImportMessages_Details) String() string {
 func (*ImportMessages_Details) ProtoMessage() {}
 
 func (x *ImportMessages_Details) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[87]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6967,7 +7137,7 @@ func (x *ImportMessages_Details) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportMessages_Details.ProtoReflect.Descriptor instead.
 func (*ImportMessages_Details) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{2, 0}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{4, 0}
 }
 
 func (x *ImportMessages_Details) GetRules() *Rules {
@@ -7060,7 +7230,7 @@ type ImportMessages_Membership struct {
 
 func (x *ImportMessages_Membership) Reset() {
 	*x = ImportMessages_Membership{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[88]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7072,7 +7242,7 @@ func (x *ImportMessages_Membership) String() string {
 func (*ImportMessages_Membership) ProtoMessage() {}
 
 func (x *ImportMessages_Membership) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[88]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7085,7 +7255,7 @@ func (x *ImportMessages_Membership) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportMessages_Membership.ProtoReflect.Descriptor instead.
 func (*ImportMessages_Membership) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{2, 1}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{4, 1}
 }
 
 func (x *ImportMessages_Membership) GetUser() uint32 {
@@ -7195,7 +7365,7 @@ type ImportMessages_Account struct {
 
 func (x *ImportMessages_Account) Reset() {
 	*x = ImportMessages_Account{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[89]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7207,7 +7377,7 @@ func (x *ImportMessages_Account) String() string {
 func (*ImportMessages_Account) ProtoMessage() {}
 
 func (x *ImportMessages_Account) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[89]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7220,7 +7390,7 @@ func (x *ImportMessages_Account) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportMessages_Account.ProtoReflect.Descriptor instead.
 func (*ImportMessages_Account) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{2, 2}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{4, 2}
 }
 
 func (x *ImportMessages_Account) GetUser() uint32 {
@@ -7354,7 +7524,7 @@ type ImportMessages_User struct {
 
 func (x *ImportMessages_User) Reset() {
 	*x = ImportMessages_User{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[90]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7366,7 +7536,7 @@ func (x *ImportMessages_User) String() string {
 func (*ImportMessages_User) ProtoMessage() {}
 
 func (x *ImportMessages_User) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[90]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7379,7 +7549,7 @@ func (x *ImportMessages_User) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportMessages_User.ProtoReflect.Descriptor instead.
 func (*ImportMessages_User) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{2, 3}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{4, 3}
 }
 
 func (x *ImportMessages_User) GetName() string {
@@ -7457,7 +7627,7 @@ type ImportMessages_Message struct {
 
 func (x *ImportMessages_Message) Reset() {
 	*x = ImportMessages_Message{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[91]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7469,7 +7639,7 @@ func (x *ImportMessages_Message) String() string {
 func (*ImportMessages_Message) ProtoMessage() {}
 
 func (x *ImportMessages_Message) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[91]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7482,7 +7652,7 @@ func (x *ImportMessages_Message) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportMessages_Message.ProtoReflect.Descriptor instead.
 func (*ImportMessages_Message) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{2, 4}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{4, 4}
 }
 
 func (x *ImportMessages_Message) GetKey() uint64 {
@@ -7653,7 +7823,7 @@ type ImportMessages_Version struct {
 
 func (x *ImportMessages_Version) Reset() {
 	*x = ImportMessages_Version{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[92]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7665,7 +7835,7 @@ func (x *ImportMessages_Version) String() string {
 func (*ImportMessages_Version) ProtoMessage() {}
 
 func (x *ImportMessages_Version) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[92]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7678,7 +7848,7 @@ func (x *ImportMessages_Version) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportMessages_Version.ProtoReflect.Descriptor instead.
 func (*ImportMessages_Version) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{2, 5}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{4, 5}
 }
 
 func (x *ImportMessages_Version) GetText() string {
@@ -7776,7 +7946,7 @@ type ImportMessages_Reaction struct {
 
 func (x *ImportMessages_Reaction) Reset() {
 	*x = ImportMessages_Reaction{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[93]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7788,7 +7958,7 @@ func (x *ImportMessages_Reaction) String() string {
 func (*ImportMessages_Reaction) ProtoMessage() {}
 
 func (x *ImportMessages_Reaction) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[93]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7801,7 +7971,7 @@ func (x *ImportMessages_Reaction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportMessages_Reaction.ProtoReflect.Descriptor instead.
 func (*ImportMessages_Reaction) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{2, 6}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{4, 6}
 }
 
 func (x *ImportMessages_Reaction) GetKey() string {
@@ -7830,7 +8000,7 @@ type InterruptMessages_Message struct {
 
 func (x *InterruptMessages_Message) Reset() {
 	*x = InterruptMessages_Message{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[94]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7842,7 +8012,7 @@ func (x *InterruptMessages_Message) String() string {
 func (*InterruptMessages_Message) ProtoMessage() {}
 
 func (x *InterruptMessages_Message) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[94]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7855,7 +8025,7 @@ func (x *InterruptMessages_Message) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InterruptMessages_Message.ProtoReflect.Descriptor instead.
 func (*InterruptMessages_Message) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{35, 0}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{37, 0}
 }
 
 func (x *InterruptMessages_Message) GetRoom() uint64 {
@@ -7887,7 +8057,7 @@ const file_raftchat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x05Entry\x12\x16\n" +
 	"\x06format\x18\x01 \x01(\rR\x06format\x12\x17\n" +
 	"\atime_ms\x18\x02 \x01(\x03R\x06timeMs\x124\n" +
-	"\bcommands\x18\x03 \x03(\v2\x18.raftchat.fsm.v1.CommandR\bcommands\"\xca\x02\n" +
+	"\bcommands\x18\x03 \x03(\v2\x18.raftchat.fsm.v1.CommandR\bcommands\"\xb1\x03\n" +
 	"\aCommand\x12)\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x15.raftchat.fsm.v1.KindR\x04kind\x12!\n" +
 	"\foperation_id\x18\x02 \x01(\fR\voperationId\x12\x18\n" +
@@ -7901,9 +8071,28 @@ const file_raftchat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x04pool\x18\b \x01(\x04R\x04pool\x12\x1b\n" +
 	"\trate_room\x18\t \x01(\x04R\brateRoom\x12!\n" +
 	"\trequester\x18\n" +
-	" \x01(\x04H\x00R\trequester\x88\x01\x01B\f\n" +
+	" \x01(\x04H\x00R\trequester\x88\x01\x01\x12\x1e\n" +
+	"\bseen_seq\x18\v \x01(\x04H\x01R\aseenSeq\x88\x01\x01\x128\n" +
+	"\bexpected\x18\f \x01(\v2\x1c.raftchat.fsm.v1.ExpectationR\bexpectedB\f\n" +
 	"\n" +
-	"_requester\"\xe9\x19\n" +
+	"_requesterB\v\n" +
+	"\t_seen_seq\"\xed\x01\n" +
+	"\vExpectation\x12)\n" +
+	"\x04role\x18\x01 \x01(\x0e2\x15.raftchat.fsm.v1.RoleR\x04role\x12*\n" +
+	"\x0ekeeps_versions\x18\x02 \x01(\bH\x00R\rkeepsVersions\x88\x01\x01\x12\"\n" +
+	"\n" +
+	"legal_hold\x18\x03 \x01(\bH\x01R\tlegalHold\x88\x01\x01\x12A\n" +
+	"\fconsequences\x18\x04 \x01(\v2\x1d.raftchat.fsm.v1.ConsequencesR\fconsequencesB\x11\n" +
+	"\x0f_keeps_versionsB\r\n" +
+	"\v_legal_hold\"\xd8\x01\n" +
+	"\fConsequences\x12!\n" +
+	"\fdeletes_room\x18\x01 \x01(\bR\vdeletesRoom\x12%\n" +
+	"\x0edeletes_record\x18\x02 \x01(\bR\rdeletesRecord\x12 \n" +
+	"\tnew_owner\x18\x03 \x01(\tH\x00R\bnewOwner\x88\x01\x01\x12+\n" +
+	"\x11ended_invitations\x18\x04 \x01(\rR\x10endedInvitations\x12!\n" +
+	"\fretention_ms\x18\x05 \x01(\x03R\vretentionMsB\f\n" +
+	"\n" +
+	"_new_owner\"\xe9\x19\n" +
 	"\x0eImportMessages\x12\x12\n" +
 	"\x04room\x18\x01 \x01(\x04R\x04room\x12\x19\n" +
 	"\broom_key\x18\x02 \x01(\tR\aroomKey\x12\x12\n" +
@@ -8616,7 +8805,7 @@ const file_raftchat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x18ACCOUNT_KIND_UNSPECIFIED\x10\x00\x12\x17\n" +
 	"\x13ACCOUNT_KIND_PERSON\x10\x01\x12\x16\n" +
 	"\x12ACCOUNT_KIND_GUEST\x10\x02\x12\x14\n" +
-	"\x10ACCOUNT_KIND_BOT\x10\x03*\xbf\b\n" +
+	"\x10ACCOUNT_KIND_BOT\x10\x03*\xdd\b\n" +
 	"\x06Reason\x12\x16\n" +
 	"\x12REASON_UNSPECIFIED\x10\x00\x12\x12\n" +
 	"\x0eREASON_INVALID\x10\x01\x12\x1d\n" +
@@ -8658,7 +8847,8 @@ const file_raftchat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x17REASON_TOO_MANY_STREAMS\x10$\x12&\n" +
 	"\"REASON_BACKUP_DELETION_UNCONFIRMED\x10%\x12$\n" +
 	" REASON_BACKUP_WINDOW_NOT_ALLOWED\x10&\x12\x15\n" +
-	"\x11REASON_LEGAL_HOLD\x10'B-Z+example.com/chat/internal/state/fsmpb;fsmpbb\x06proto3"
+	"\x11REASON_LEGAL_HOLD\x10'\x12\x1c\n" +
+	"\x18REASON_CHANGED_ELSEWHERE\x10(B-Z+example.com/chat/internal/state/fsmpb;fsmpbb\x06proto3"
 
 var (
 	file_raftchat_fsm_v1_entry_proto_rawDescOnce sync.Once
@@ -8673,7 +8863,7 @@ func file_raftchat_fsm_v1_entry_proto_rawDescGZIP() []byte {
 }
 
 var file_raftchat_fsm_v1_entry_proto_enumTypes = make([]protoimpl.EnumInfo, 7)
-var file_raftchat_fsm_v1_entry_proto_msgTypes = make([]protoimpl.MessageInfo, 95)
+var file_raftchat_fsm_v1_entry_proto_msgTypes = make([]protoimpl.MessageInfo, 97)
 var file_raftchat_fsm_v1_entry_proto_goTypes = []any{
 	(Kind)(0),                          // 0: raftchat.fsm.v1.Kind
 	(ImportOutcome)(0),                 // 1: raftchat.fsm.v1.ImportOutcome
@@ -8684,149 +8874,154 @@ var file_raftchat_fsm_v1_entry_proto_goTypes = []any{
 	(Reason)(0),                        // 6: raftchat.fsm.v1.Reason
 	(*Entry)(nil),                      // 7: raftchat.fsm.v1.Entry
 	(*Command)(nil),                    // 8: raftchat.fsm.v1.Command
-	(*ImportMessages)(nil),             // 9: raftchat.fsm.v1.ImportMessages
-	(*FormCluster)(nil),                // 10: raftchat.fsm.v1.FormCluster
-	(*RegisterAccount)(nil),            // 11: raftchat.fsm.v1.RegisterAccount
-	(*ChangePassword)(nil),             // 12: raftchat.fsm.v1.ChangePassword
-	(*DeleteAccount)(nil),              // 13: raftchat.fsm.v1.DeleteAccount
-	(*UpdateAccount)(nil),              // 14: raftchat.fsm.v1.UpdateAccount
-	(*SetHostProfile)(nil),             // 15: raftchat.fsm.v1.SetHostProfile
-	(*BlockAccount)(nil),               // 16: raftchat.fsm.v1.BlockAccount
-	(*CreateSession)(nil),              // 17: raftchat.fsm.v1.CreateSession
-	(*RevokeSession)(nil),              // 18: raftchat.fsm.v1.RevokeSession
-	(*UpdateSession)(nil),              // 19: raftchat.fsm.v1.UpdateSession
-	(*RemovePushToken)(nil),            // 20: raftchat.fsm.v1.RemovePushToken
-	(*OpenDirectRoom)(nil),             // 21: raftchat.fsm.v1.OpenDirectRoom
-	(*CreateRoom)(nil),                 // 22: raftchat.fsm.v1.CreateRoom
-	(*JoinRoom)(nil),                   // 23: raftchat.fsm.v1.JoinRoom
-	(*LeaveRoom)(nil),                  // 24: raftchat.fsm.v1.LeaveRoom
-	(*ArchiveRoom)(nil),                // 25: raftchat.fsm.v1.ArchiveRoom
-	(*UpdateRoom)(nil),                 // 26: raftchat.fsm.v1.UpdateRoom
-	(*SetRole)(nil),                    // 27: raftchat.fsm.v1.SetRole
-	(*UpdateNotificationSettings)(nil), // 28: raftchat.fsm.v1.UpdateNotificationSettings
-	(*NotificationSettings)(nil),       // 29: raftchat.fsm.v1.NotificationSettings
-	(*DeleteRoom)(nil),                 // 30: raftchat.fsm.v1.DeleteRoom
-	(*TrimRoom)(nil),                   // 31: raftchat.fsm.v1.TrimRoom
-	(*CleanRoom)(nil),                  // 32: raftchat.fsm.v1.CleanRoom
-	(*EraseMessages)(nil),              // 33: raftchat.fsm.v1.EraseMessages
-	(*CleanAccount)(nil),               // 34: raftchat.fsm.v1.CleanAccount
-	(*CleanRevocation)(nil),            // 35: raftchat.fsm.v1.CleanRevocation
-	(*CleanReactions)(nil),             // 36: raftchat.fsm.v1.CleanReactions
-	(*ExpireOperations)(nil),           // 37: raftchat.fsm.v1.ExpireOperations
-	(*Rules)(nil),                      // 38: raftchat.fsm.v1.Rules
-	(*SendMessage)(nil),                // 39: raftchat.fsm.v1.SendMessage
-	(*AppendMessage)(nil),              // 40: raftchat.fsm.v1.AppendMessage
-	(*StopMessage)(nil),                // 41: raftchat.fsm.v1.StopMessage
-	(*InterruptMessages)(nil),          // 42: raftchat.fsm.v1.InterruptMessages
-	(*Attachment)(nil),                 // 43: raftchat.fsm.v1.Attachment
-	(*ReserveFile)(nil),                // 44: raftchat.fsm.v1.ReserveFile
-	(*ConfirmFile)(nil),                // 45: raftchat.fsm.v1.ConfirmFile
-	(*AbandonFiles)(nil),               // 46: raftchat.fsm.v1.AbandonFiles
-	(*QueueOrphanFiles)(nil),           // 47: raftchat.fsm.v1.QueueOrphanFiles
-	(*ForgetFiles)(nil),                // 48: raftchat.fsm.v1.ForgetFiles
-	(*UpdateMessage)(nil),              // 49: raftchat.fsm.v1.UpdateMessage
-	(*DeleteMessages)(nil),             // 50: raftchat.fsm.v1.DeleteMessages
-	(*React)(nil),                      // 51: raftchat.fsm.v1.React
-	(*PinMessage)(nil),                 // 52: raftchat.fsm.v1.PinMessage
-	(*SaveMessage)(nil),                // 53: raftchat.fsm.v1.SaveMessage
-	(*ReportMessage)(nil),              // 54: raftchat.fsm.v1.ReportMessage
-	(*DeleteReports)(nil),              // 55: raftchat.fsm.v1.DeleteReports
-	(*RegisterSink)(nil),               // 56: raftchat.fsm.v1.RegisterSink
-	(*AdvanceSink)(nil),                // 57: raftchat.fsm.v1.AdvanceSink
-	(*SkipSinkEvents)(nil),             // 58: raftchat.fsm.v1.SkipSinkEvents
-	(*TrimSinkEvents)(nil),             // 59: raftchat.fsm.v1.TrimSinkEvents
-	(*RecordRejection)(nil),            // 60: raftchat.fsm.v1.RecordRejection
-	(*HideMessages)(nil),               // 61: raftchat.fsm.v1.HideMessages
-	(*MarkRead)(nil),                   // 62: raftchat.fsm.v1.MarkRead
-	(*RaiseLevel)(nil),                 // 63: raftchat.fsm.v1.RaiseLevel
-	(*RecordStateHash)(nil),            // 64: raftchat.fsm.v1.RecordStateHash
-	(*VerifyState)(nil),                // 65: raftchat.fsm.v1.VerifyState
-	(*ReplaceBackupKey)(nil),           // 66: raftchat.fsm.v1.ReplaceBackupKey
-	(*RemoveServers)(nil),              // 67: raftchat.fsm.v1.RemoveServers
-	(*KeepServers)(nil),                // 68: raftchat.fsm.v1.KeepServers
-	(*ReplaceBucketGeneration)(nil),    // 69: raftchat.fsm.v1.ReplaceBucketGeneration
-	(*CreateGuest)(nil),                // 70: raftchat.fsm.v1.CreateGuest
-	(*RenewSession)(nil),               // 71: raftchat.fsm.v1.RenewSession
-	(*ExpireGuest)(nil),                // 72: raftchat.fsm.v1.ExpireGuest
-	(*ExpireInvitations)(nil),          // 73: raftchat.fsm.v1.ExpireInvitations
-	(*ExpireNames)(nil),                // 74: raftchat.fsm.v1.ExpireNames
-	(*AdminUpdateAccount)(nil),         // 75: raftchat.fsm.v1.AdminUpdateAccount
-	(*AdminCreateToken)(nil),           // 76: raftchat.fsm.v1.AdminCreateToken
-	(*AdminDeleteAccount)(nil),         // 77: raftchat.fsm.v1.AdminDeleteAccount
-	(*AdminReleaseName)(nil),           // 78: raftchat.fsm.v1.AdminReleaseName
-	(*AdminSetRole)(nil),               // 79: raftchat.fsm.v1.AdminSetRole
-	(*AdminDeleteRoom)(nil),            // 80: raftchat.fsm.v1.AdminDeleteRoom
-	(*AdminSetRecordKeeping)(nil),      // 81: raftchat.fsm.v1.AdminSetRecordKeeping
-	(*AdminDeleteMessages)(nil),        // 82: raftchat.fsm.v1.AdminDeleteMessages
-	(*AdminResolveReport)(nil),         // 83: raftchat.fsm.v1.AdminResolveReport
-	(*AdminUpdateSettings)(nil),        // 84: raftchat.fsm.v1.AdminUpdateSettings
-	(*ExtendBackupWindow)(nil),         // 85: raftchat.fsm.v1.ExtendBackupWindow
-	(*BackupWindow)(nil),               // 86: raftchat.fsm.v1.BackupWindow
-	(*EnsureRoom)(nil),                 // 87: raftchat.fsm.v1.EnsureRoom
-	(*RemoveMembers)(nil),              // 88: raftchat.fsm.v1.RemoveMembers
-	(*PostMessage)(nil),                // 89: raftchat.fsm.v1.PostMessage
-	(*UpdatePost)(nil),                 // 90: raftchat.fsm.v1.UpdatePost
-	(*AppendPost)(nil),                 // 91: raftchat.fsm.v1.AppendPost
-	(*Settings)(nil),                   // 92: raftchat.fsm.v1.Settings
-	(*Result)(nil),                     // 93: raftchat.fsm.v1.Result
-	(*ImportMessages_Details)(nil),     // 94: raftchat.fsm.v1.ImportMessages.Details
-	(*ImportMessages_Membership)(nil),  // 95: raftchat.fsm.v1.ImportMessages.Membership
-	(*ImportMessages_Account)(nil),     // 96: raftchat.fsm.v1.ImportMessages.Account
-	(*ImportMessages_User)(nil),        // 97: raftchat.fsm.v1.ImportMessages.User
-	(*ImportMessages_Message)(nil),     // 98: raftchat.fsm.v1.ImportMessages.Message
-	(*ImportMessages_Version)(nil),     // 99: raftchat.fsm.v1.ImportMessages.Version
-	(*ImportMessages_Reaction)(nil),    // 100: raftchat.fsm.v1.ImportMessages.Reaction
-	(*InterruptMessages_Message)(nil),  // 101: raftchat.fsm.v1.InterruptMessages.Message
+	(*Expectation)(nil),                // 9: raftchat.fsm.v1.Expectation
+	(*Consequences)(nil),               // 10: raftchat.fsm.v1.Consequences
+	(*ImportMessages)(nil),             // 11: raftchat.fsm.v1.ImportMessages
+	(*FormCluster)(nil),                // 12: raftchat.fsm.v1.FormCluster
+	(*RegisterAccount)(nil),            // 13: raftchat.fsm.v1.RegisterAccount
+	(*ChangePassword)(nil),             // 14: raftchat.fsm.v1.ChangePassword
+	(*DeleteAccount)(nil),              // 15: raftchat.fsm.v1.DeleteAccount
+	(*UpdateAccount)(nil),              // 16: raftchat.fsm.v1.UpdateAccount
+	(*SetHostProfile)(nil),             // 17: raftchat.fsm.v1.SetHostProfile
+	(*BlockAccount)(nil),               // 18: raftchat.fsm.v1.BlockAccount
+	(*CreateSession)(nil),              // 19: raftchat.fsm.v1.CreateSession
+	(*RevokeSession)(nil),              // 20: raftchat.fsm.v1.RevokeSession
+	(*UpdateSession)(nil),              // 21: raftchat.fsm.v1.UpdateSession
+	(*RemovePushToken)(nil),            // 22: raftchat.fsm.v1.RemovePushToken
+	(*OpenDirectRoom)(nil),             // 23: raftchat.fsm.v1.OpenDirectRoom
+	(*CreateRoom)(nil),                 // 24: raftchat.fsm.v1.CreateRoom
+	(*JoinRoom)(nil),                   // 25: raftchat.fsm.v1.JoinRoom
+	(*LeaveRoom)(nil),                  // 26: raftchat.fsm.v1.LeaveRoom
+	(*ArchiveRoom)(nil),                // 27: raftchat.fsm.v1.ArchiveRoom
+	(*UpdateRoom)(nil),                 // 28: raftchat.fsm.v1.UpdateRoom
+	(*SetRole)(nil),                    // 29: raftchat.fsm.v1.SetRole
+	(*UpdateNotificationSettings)(nil), // 30: raftchat.fsm.v1.UpdateNotificationSettings
+	(*NotificationSettings)(nil),       // 31: raftchat.fsm.v1.NotificationSettings
+	(*DeleteRoom)(nil),                 // 32: raftchat.fsm.v1.DeleteRoom
+	(*TrimRoom)(nil),                   // 33: raftchat.fsm.v1.TrimRoom
+	(*CleanRoom)(nil),                  // 34: raftchat.fsm.v1.CleanRoom
+	(*EraseMessages)(nil),              // 35: raftchat.fsm.v1.EraseMessages
+	(*CleanAccount)(nil),               // 36: raftchat.fsm.v1.CleanAccount
+	(*CleanRevocation)(nil),            // 37: raftchat.fsm.v1.CleanRevocation
+	(*CleanReactions)(nil),             // 38: raftchat.fsm.v1.CleanReactions
+	(*ExpireOperations)(nil),           // 39: raftchat.fsm.v1.ExpireOperations
+	(*Rules)(nil),                      // 40: raftchat.fsm.v1.Rules
+	(*SendMessage)(nil),                // 41: raftchat.fsm.v1.SendMessage
+	(*AppendMessage)(nil),              // 42: raftchat.fsm.v1.AppendMessage
+	(*StopMessage)(nil),                // 43: raftchat.fsm.v1.StopMessage
+	(*InterruptMessages)(nil),          // 44: raftchat.fsm.v1.InterruptMessages
+	(*Attachment)(nil),                 // 45: raftchat.fsm.v1.Attachment
+	(*ReserveFile)(nil),                // 46: raftchat.fsm.v1.ReserveFile
+	(*ConfirmFile)(nil),                // 47: raftchat.fsm.v1.ConfirmFile
+	(*AbandonFiles)(nil),               // 48: raftchat.fsm.v1.AbandonFiles
+	(*QueueOrphanFiles)(nil),           // 49: raftchat.fsm.v1.QueueOrphanFiles
+	(*ForgetFiles)(nil),                // 50: raftchat.fsm.v1.ForgetFiles
+	(*UpdateMessage)(nil),              // 51: raftchat.fsm.v1.UpdateMessage
+	(*DeleteMessages)(nil),             // 52: raftchat.fsm.v1.DeleteMessages
+	(*React)(nil),                      // 53: raftchat.fsm.v1.React
+	(*PinMessage)(nil),                 // 54: raftchat.fsm.v1.PinMessage
+	(*SaveMessage)(nil),                // 55: raftchat.fsm.v1.SaveMessage
+	(*ReportMessage)(nil),              // 56: raftchat.fsm.v1.ReportMessage
+	(*DeleteReports)(nil),              // 57: raftchat.fsm.v1.DeleteReports
+	(*RegisterSink)(nil),               // 58: raftchat.fsm.v1.RegisterSink
+	(*AdvanceSink)(nil),                // 59: raftchat.fsm.v1.AdvanceSink
+	(*SkipSinkEvents)(nil),             // 60: raftchat.fsm.v1.SkipSinkEvents
+	(*TrimSinkEvents)(nil),             // 61: raftchat.fsm.v1.TrimSinkEvents
+	(*RecordRejection)(nil),            // 62: raftchat.fsm.v1.RecordRejection
+	(*HideMessages)(nil),               // 63: raftchat.fsm.v1.HideMessages
+	(*MarkRead)(nil),                   // 64: raftchat.fsm.v1.MarkRead
+	(*RaiseLevel)(nil),                 // 65: raftchat.fsm.v1.RaiseLevel
+	(*RecordStateHash)(nil),            // 66: raftchat.fsm.v1.RecordStateHash
+	(*VerifyState)(nil),                // 67: raftchat.fsm.v1.VerifyState
+	(*ReplaceBackupKey)(nil),           // 68: raftchat.fsm.v1.ReplaceBackupKey
+	(*RemoveServers)(nil),              // 69: raftchat.fsm.v1.RemoveServers
+	(*KeepServers)(nil),                // 70: raftchat.fsm.v1.KeepServers
+	(*ReplaceBucketGeneration)(nil),    // 71: raftchat.fsm.v1.ReplaceBucketGeneration
+	(*CreateGuest)(nil),                // 72: raftchat.fsm.v1.CreateGuest
+	(*RenewSession)(nil),               // 73: raftchat.fsm.v1.RenewSession
+	(*ExpireGuest)(nil),                // 74: raftchat.fsm.v1.ExpireGuest
+	(*ExpireInvitations)(nil),          // 75: raftchat.fsm.v1.ExpireInvitations
+	(*ExpireNames)(nil),                // 76: raftchat.fsm.v1.ExpireNames
+	(*AdminUpdateAccount)(nil),         // 77: raftchat.fsm.v1.AdminUpdateAccount
+	(*AdminCreateToken)(nil),           // 78: raftchat.fsm.v1.AdminCreateToken
+	(*AdminDeleteAccount)(nil),         // 79: raftchat.fsm.v1.AdminDeleteAccount
+	(*AdminReleaseName)(nil),           // 80: raftchat.fsm.v1.AdminReleaseName
+	(*AdminSetRole)(nil),               // 81: raftchat.fsm.v1.AdminSetRole
+	(*AdminDeleteRoom)(nil),            // 82: raftchat.fsm.v1.AdminDeleteRoom
+	(*AdminSetRecordKeeping)(nil),      // 83: raftchat.fsm.v1.AdminSetRecordKeeping
+	(*AdminDeleteMessages)(nil),        // 84: raftchat.fsm.v1.AdminDeleteMessages
+	(*AdminResolveReport)(nil),         // 85: raftchat.fsm.v1.AdminResolveReport
+	(*AdminUpdateSettings)(nil),        // 86: raftchat.fsm.v1.AdminUpdateSettings
+	(*ExtendBackupWindow)(nil),         // 87: raftchat.fsm.v1.ExtendBackupWindow
+	(*BackupWindow)(nil),               // 88: raftchat.fsm.v1.BackupWindow
+	(*EnsureRoom)(nil),                 // 89: raftchat.fsm.v1.EnsureRoom
+	(*RemoveMembers)(nil),              // 90: raftchat.fsm.v1.RemoveMembers
+	(*PostMessage)(nil),                // 91: raftchat.fsm.v1.PostMessage
+	(*UpdatePost)(nil),                 // 92: raftchat.fsm.v1.UpdatePost
+	(*AppendPost)(nil),                 // 93: raftchat.fsm.v1.AppendPost
+	(*Settings)(nil),                   // 94: raftchat.fsm.v1.Settings
+	(*Result)(nil),                     // 95: raftchat.fsm.v1.Result
+	(*ImportMessages_Details)(nil),     // 96: raftchat.fsm.v1.ImportMessages.Details
+	(*ImportMessages_Membership)(nil),  // 97: raftchat.fsm.v1.ImportMessages.Membership
+	(*ImportMessages_Account)(nil),     // 98: raftchat.fsm.v1.ImportMessages.Account
+	(*ImportMessages_User)(nil),        // 99: raftchat.fsm.v1.ImportMessages.User
+	(*ImportMessages_Message)(nil),     // 100: raftchat.fsm.v1.ImportMessages.Message
+	(*ImportMessages_Version)(nil),     // 101: raftchat.fsm.v1.ImportMessages.Version
+	(*ImportMessages_Reaction)(nil),    // 102: raftchat.fsm.v1.ImportMessages.Reaction
+	(*InterruptMessages_Message)(nil),  // 103: raftchat.fsm.v1.InterruptMessages.Message
 }
 var file_raftchat_fsm_v1_entry_proto_depIdxs = []int32{
 	8,   // 0: raftchat.fsm.v1.Entry.commands:type_name -> raftchat.fsm.v1.Command
 	0,   // 1: raftchat.fsm.v1.Command.kind:type_name -> raftchat.fsm.v1.Kind
-	98,  // 2: raftchat.fsm.v1.ImportMessages.messages:type_name -> raftchat.fsm.v1.ImportMessages.Message
-	97,  // 3: raftchat.fsm.v1.ImportMessages.users:type_name -> raftchat.fsm.v1.ImportMessages.User
-	94,  // 4: raftchat.fsm.v1.ImportMessages.details:type_name -> raftchat.fsm.v1.ImportMessages.Details
-	95,  // 5: raftchat.fsm.v1.ImportMessages.memberships:type_name -> raftchat.fsm.v1.ImportMessages.Membership
-	96,  // 6: raftchat.fsm.v1.ImportMessages.accounts:type_name -> raftchat.fsm.v1.ImportMessages.Account
-	5,   // 7: raftchat.fsm.v1.SetHostProfile.kind:type_name -> raftchat.fsm.v1.AccountKind
-	3,   // 8: raftchat.fsm.v1.CreateRoom.kind:type_name -> raftchat.fsm.v1.RoomKind
-	38,  // 9: raftchat.fsm.v1.CreateRoom.rules:type_name -> raftchat.fsm.v1.Rules
-	38,  // 10: raftchat.fsm.v1.UpdateRoom.rules:type_name -> raftchat.fsm.v1.Rules
-	4,   // 11: raftchat.fsm.v1.SetRole.role:type_name -> raftchat.fsm.v1.Role
-	29,  // 12: raftchat.fsm.v1.UpdateNotificationSettings.settings:type_name -> raftchat.fsm.v1.NotificationSettings
-	2,   // 13: raftchat.fsm.v1.NotificationSettings.level:type_name -> raftchat.fsm.v1.NotificationLevel
-	4,   // 14: raftchat.fsm.v1.Rules.send:type_name -> raftchat.fsm.v1.Role
-	4,   // 15: raftchat.fsm.v1.Rules.invite:type_name -> raftchat.fsm.v1.Role
-	4,   // 16: raftchat.fsm.v1.Rules.update:type_name -> raftchat.fsm.v1.Role
-	4,   // 17: raftchat.fsm.v1.Rules.react:type_name -> raftchat.fsm.v1.Role
-	4,   // 18: raftchat.fsm.v1.Rules.mention_everyone:type_name -> raftchat.fsm.v1.Role
-	4,   // 19: raftchat.fsm.v1.Rules.pin:type_name -> raftchat.fsm.v1.Role
-	4,   // 20: raftchat.fsm.v1.Rules.thread_reply:type_name -> raftchat.fsm.v1.Role
-	43,  // 21: raftchat.fsm.v1.SendMessage.attachments:type_name -> raftchat.fsm.v1.Attachment
-	101, // 22: raftchat.fsm.v1.InterruptMessages.messages:type_name -> raftchat.fsm.v1.InterruptMessages.Message
-	43,  // 23: raftchat.fsm.v1.UpdateMessage.attachments:type_name -> raftchat.fsm.v1.Attachment
-	5,   // 24: raftchat.fsm.v1.AdminUpdateAccount.kind:type_name -> raftchat.fsm.v1.AccountKind
-	4,   // 25: raftchat.fsm.v1.AdminSetRole.role:type_name -> raftchat.fsm.v1.Role
-	92,  // 26: raftchat.fsm.v1.AdminUpdateSettings.settings:type_name -> raftchat.fsm.v1.Settings
-	38,  // 27: raftchat.fsm.v1.EnsureRoom.rules:type_name -> raftchat.fsm.v1.Rules
-	39,  // 28: raftchat.fsm.v1.PostMessage.message:type_name -> raftchat.fsm.v1.SendMessage
-	49,  // 29: raftchat.fsm.v1.UpdatePost.update:type_name -> raftchat.fsm.v1.UpdateMessage
-	40,  // 30: raftchat.fsm.v1.AppendPost.append:type_name -> raftchat.fsm.v1.AppendMessage
-	86,  // 31: raftchat.fsm.v1.Settings.backup_window:type_name -> raftchat.fsm.v1.BackupWindow
-	6,   // 32: raftchat.fsm.v1.Result.reason:type_name -> raftchat.fsm.v1.Reason
-	1,   // 33: raftchat.fsm.v1.Result.import_outcomes:type_name -> raftchat.fsm.v1.ImportOutcome
-	38,  // 34: raftchat.fsm.v1.ImportMessages.Details.rules:type_name -> raftchat.fsm.v1.Rules
-	4,   // 35: raftchat.fsm.v1.ImportMessages.Membership.role:type_name -> raftchat.fsm.v1.Role
-	4,   // 36: raftchat.fsm.v1.ImportMessages.Membership.restricted_by:type_name -> raftchat.fsm.v1.Role
-	29,  // 37: raftchat.fsm.v1.ImportMessages.Membership.settings:type_name -> raftchat.fsm.v1.NotificationSettings
-	5,   // 38: raftchat.fsm.v1.ImportMessages.Account.kind:type_name -> raftchat.fsm.v1.AccountKind
-	100, // 39: raftchat.fsm.v1.ImportMessages.Message.reactions:type_name -> raftchat.fsm.v1.ImportMessages.Reaction
-	43,  // 40: raftchat.fsm.v1.ImportMessages.Message.attachments:type_name -> raftchat.fsm.v1.Attachment
-	99,  // 41: raftchat.fsm.v1.ImportMessages.Message.versions:type_name -> raftchat.fsm.v1.ImportMessages.Version
-	43,  // 42: raftchat.fsm.v1.ImportMessages.Version.attachments:type_name -> raftchat.fsm.v1.Attachment
-	43,  // [43:43] is the sub-list for method output_type
-	43,  // [43:43] is the sub-list for method input_type
-	43,  // [43:43] is the sub-list for extension type_name
-	43,  // [43:43] is the sub-list for extension extendee
-	0,   // [0:43] is the sub-list for field type_name
+	9,   // 2: raftchat.fsm.v1.Command.expected:type_name -> raftchat.fsm.v1.Expectation
+	4,   // 3: raftchat.fsm.v1.Expectation.role:type_name -> raftchat.fsm.v1.Role
+	10,  // 4: raftchat.fsm.v1.Expectation.consequences:type_name -> raftchat.fsm.v1.Consequences
+	100, // 5: raftchat.fsm.v1.ImportMessages.messages:type_name -> raftchat.fsm.v1.ImportMessages.Message
+	99,  // 6: raftchat.fsm.v1.ImportMessages.users:type_name -> raftchat.fsm.v1.ImportMessages.User
+	96,  // 7: raftchat.fsm.v1.ImportMessages.details:type_name -> raftchat.fsm.v1.ImportMessages.Details
+	97,  // 8: raftchat.fsm.v1.ImportMessages.memberships:type_name -> raftchat.fsm.v1.ImportMessages.Membership
+	98,  // 9: raftchat.fsm.v1.ImportMessages.accounts:type_name -> raftchat.fsm.v1.ImportMessages.Account
+	5,   // 10: raftchat.fsm.v1.SetHostProfile.kind:type_name -> raftchat.fsm.v1.AccountKind
+	3,   // 11: raftchat.fsm.v1.CreateRoom.kind:type_name -> raftchat.fsm.v1.RoomKind
+	40,  // 12: raftchat.fsm.v1.CreateRoom.rules:type_name -> raftchat.fsm.v1.Rules
+	40,  // 13: raftchat.fsm.v1.UpdateRoom.rules:type_name -> raftchat.fsm.v1.Rules
+	4,   // 14: raftchat.fsm.v1.SetRole.role:type_name -> raftchat.fsm.v1.Role
+	31,  // 15: raftchat.fsm.v1.UpdateNotificationSettings.settings:type_name -> raftchat.fsm.v1.NotificationSettings
+	2,   // 16: raftchat.fsm.v1.NotificationSettings.level:type_name -> raftchat.fsm.v1.NotificationLevel
+	4,   // 17: raftchat.fsm.v1.Rules.send:type_name -> raftchat.fsm.v1.Role
+	4,   // 18: raftchat.fsm.v1.Rules.invite:type_name -> raftchat.fsm.v1.Role
+	4,   // 19: raftchat.fsm.v1.Rules.update:type_name -> raftchat.fsm.v1.Role
+	4,   // 20: raftchat.fsm.v1.Rules.react:type_name -> raftchat.fsm.v1.Role
+	4,   // 21: raftchat.fsm.v1.Rules.mention_everyone:type_name -> raftchat.fsm.v1.Role
+	4,   // 22: raftchat.fsm.v1.Rules.pin:type_name -> raftchat.fsm.v1.Role
+	4,   // 23: raftchat.fsm.v1.Rules.thread_reply:type_name -> raftchat.fsm.v1.Role
+	45,  // 24: raftchat.fsm.v1.SendMessage.attachments:type_name -> raftchat.fsm.v1.Attachment
+	103, // 25: raftchat.fsm.v1.InterruptMessages.messages:type_name -> raftchat.fsm.v1.InterruptMessages.Message
+	45,  // 26: raftchat.fsm.v1.UpdateMessage.attachments:type_name -> raftchat.fsm.v1.Attachment
+	5,   // 27: raftchat.fsm.v1.AdminUpdateAccount.kind:type_name -> raftchat.fsm.v1.AccountKind
+	4,   // 28: raftchat.fsm.v1.AdminSetRole.role:type_name -> raftchat.fsm.v1.Role
+	94,  // 29: raftchat.fsm.v1.AdminUpdateSettings.settings:type_name -> raftchat.fsm.v1.Settings
+	40,  // 30: raftchat.fsm.v1.EnsureRoom.rules:type_name -> raftchat.fsm.v1.Rules
+	41,  // 31: raftchat.fsm.v1.PostMessage.message:type_name -> raftchat.fsm.v1.SendMessage
+	51,  // 32: raftchat.fsm.v1.UpdatePost.update:type_name -> raftchat.fsm.v1.UpdateMessage
+	42,  // 33: raftchat.fsm.v1.AppendPost.append:type_name -> raftchat.fsm.v1.AppendMessage
+	88,  // 34: raftchat.fsm.v1.Settings.backup_window:type_name -> raftchat.fsm.v1.BackupWindow
+	6,   // 35: raftchat.fsm.v1.Result.reason:type_name -> raftchat.fsm.v1.Reason
+	1,   // 36: raftchat.fsm.v1.Result.import_outcomes:type_name -> raftchat.fsm.v1.ImportOutcome
+	40,  // 37: raftchat.fsm.v1.ImportMessages.Details.rules:type_name -> raftchat.fsm.v1.Rules
+	4,   // 38: raftchat.fsm.v1.ImportMessages.Membership.role:type_name -> raftchat.fsm.v1.Role
+	4,   // 39: raftchat.fsm.v1.ImportMessages.Membership.restricted_by:type_name -> raftchat.fsm.v1.Role
+	31,  // 40: raftchat.fsm.v1.ImportMessages.Membership.settings:type_name -> raftchat.fsm.v1.NotificationSettings
+	5,   // 41: raftchat.fsm.v1.ImportMessages.Account.kind:type_name -> raftchat.fsm.v1.AccountKind
+	102, // 42: raftchat.fsm.v1.ImportMessages.Message.reactions:type_name -> raftchat.fsm.v1.ImportMessages.Reaction
+	45,  // 43: raftchat.fsm.v1.ImportMessages.Message.attachments:type_name -> raftchat.fsm.v1.Attachment
+	101, // 44: raftchat.fsm.v1.ImportMessages.Message.versions:type_name -> raftchat.fsm.v1.ImportMessages.Version
+	45,  // 45: raftchat.fsm.v1.ImportMessages.Version.attachments:type_name -> raftchat.fsm.v1.Attachment
+	46,  // [46:46] is the sub-list for method output_type
+	46,  // [46:46] is the sub-list for method input_type
+	46,  // [46:46] is the sub-list for extension type_name
+	46,  // [46:46] is the sub-list for extension extendee
+	0,   // [0:46] is the sub-list for field type_name
 }
 
 func init() { file_raftchat_fsm_v1_entry_proto_init() }
@@ -8835,32 +9030,34 @@ func file_raftchat_fsm_v1_entry_proto_init() {
 		return
 	}
 	file_raftchat_fsm_v1_entry_proto_msgTypes[1].OneofWrappers = []any{}
-	file_raftchat_fsm_v1_entry_proto_msgTypes[7].OneofWrappers = []any{}
-	file_raftchat_fsm_v1_entry_proto_msgTypes[8].OneofWrappers = []any{}
-	file_raftchat_fsm_v1_entry_proto_msgTypes[11].OneofWrappers = []any{}
-	file_raftchat_fsm_v1_entry_proto_msgTypes[12].OneofWrappers = []any{}
-	file_raftchat_fsm_v1_entry_proto_msgTypes[19].OneofWrappers = []any{}
-	file_raftchat_fsm_v1_entry_proto_msgTypes[31].OneofWrappers = []any{}
-	file_raftchat_fsm_v1_entry_proto_msgTypes[32].OneofWrappers = []any{
+	file_raftchat_fsm_v1_entry_proto_msgTypes[2].OneofWrappers = []any{}
+	file_raftchat_fsm_v1_entry_proto_msgTypes[3].OneofWrappers = []any{}
+	file_raftchat_fsm_v1_entry_proto_msgTypes[9].OneofWrappers = []any{}
+	file_raftchat_fsm_v1_entry_proto_msgTypes[10].OneofWrappers = []any{}
+	file_raftchat_fsm_v1_entry_proto_msgTypes[13].OneofWrappers = []any{}
+	file_raftchat_fsm_v1_entry_proto_msgTypes[14].OneofWrappers = []any{}
+	file_raftchat_fsm_v1_entry_proto_msgTypes[21].OneofWrappers = []any{}
+	file_raftchat_fsm_v1_entry_proto_msgTypes[33].OneofWrappers = []any{}
+	file_raftchat_fsm_v1_entry_proto_msgTypes[34].OneofWrappers = []any{
 		(*SendMessage_Room)(nil),
 		(*SendMessage_Name)(nil),
 		(*SendMessage_RoomKey)(nil),
 	}
-	file_raftchat_fsm_v1_entry_proto_msgTypes[42].OneofWrappers = []any{}
-	file_raftchat_fsm_v1_entry_proto_msgTypes[68].OneofWrappers = []any{}
-	file_raftchat_fsm_v1_entry_proto_msgTypes[74].OneofWrappers = []any{}
-	file_raftchat_fsm_v1_entry_proto_msgTypes[77].OneofWrappers = []any{}
-	file_raftchat_fsm_v1_entry_proto_msgTypes[80].OneofWrappers = []any{}
-	file_raftchat_fsm_v1_entry_proto_msgTypes[85].OneofWrappers = []any{}
-	file_raftchat_fsm_v1_entry_proto_msgTypes[91].OneofWrappers = []any{}
-	file_raftchat_fsm_v1_entry_proto_msgTypes[92].OneofWrappers = []any{}
+	file_raftchat_fsm_v1_entry_proto_msgTypes[44].OneofWrappers = []any{}
+	file_raftchat_fsm_v1_entry_proto_msgTypes[70].OneofWrappers = []any{}
+	file_raftchat_fsm_v1_entry_proto_msgTypes[76].OneofWrappers = []any{}
+	file_raftchat_fsm_v1_entry_proto_msgTypes[79].OneofWrappers = []any{}
+	file_raftchat_fsm_v1_entry_proto_msgTypes[82].OneofWrappers = []any{}
+	file_raftchat_fsm_v1_entry_proto_msgTypes[87].OneofWrappers = []any{}
+	file_raftchat_fsm_v1_entry_proto_msgTypes[93].OneofWrappers = []any{}
+	file_raftchat_fsm_v1_entry_proto_msgTypes[94].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_raftchat_fsm_v1_entry_proto_rawDesc), len(file_raftchat_fsm_v1_entry_proto_rawDesc)),
 			NumEnums:      7,
-			NumMessages:   95,
+			NumMessages:   97,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -1787,7 +1787,15 @@ type Member struct {
 	RemovalTimeMs int64 `protobuf:"varint,36,opt,name=removal_time_ms,json=removalTimeMs,proto3" json:"removal_time_ms,omitempty"`
 	// Whether the account has opened a direct room that another account has
 	// created. An import does not set it. From feature level 4 on.
-	Opened        bool `protobuf:"varint,37,opt,name=opened,proto3" json:"opened,omitempty"`
+	Opened bool `protobuf:"varint,37,opt,name=opened,proto3" json:"opened,omitempty"`
+	// Number of the last message of the account that has not moved read_seq. This
+	// field and the next two are set from feature level 4 on.
+	OwnSeq uint64 `protobuf:"varint,60,opt,name=own_seq,json=ownSeq,proto3" json:"own_seq,omitempty"`
+	// Whether the room was archived for all while the account had unread messages.
+	ArchivesWhenRead bool `protobuf:"varint,61,opt,name=archives_when_read,json=archivesWhenRead,proto3" json:"archives_when_read,omitempty"`
+	// Whether the account was a member when the rules gave the room an audience.
+	// Such members have seen each other.
+	Acquainted    bool `protobuf:"varint,62,opt,name=acquainted,proto3" json:"acquainted,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2081,6 +2089,27 @@ func (x *Member) GetOpened() bool {
 	return false
 }
 
+func (x *Member) GetOwnSeq() uint64 {
+	if x != nil {
+		return x.OwnSeq
+	}
+	return 0
+}
+
+func (x *Member) GetArchivesWhenRead() bool {
+	if x != nil {
+		return x.ArchivesWhenRead
+	}
+	return false
+}
+
+func (x *Member) GetAcquainted() bool {
+	if x != nil {
+		return x.Acquainted
+	}
+	return false
+}
+
 // Message is a message in a room. Its key contains the room and the number of
 // the message.
 type Message struct {
@@ -2143,10 +2172,13 @@ type Message struct {
 	PaidAnswers uint32 `protobuf:"varint,33,opt,name=paid_answers,json=paidAnswers,proto3" json:"paid_answers,omitempty"`
 	// Number of the message's Version records, and the sum of their charges. Both
 	// remain when the message is deleted.
-	Versions      uint32 `protobuf:"varint,34,opt,name=versions,proto3" json:"versions,omitempty"`
-	VersionBytes  int64  `protobuf:"varint,35,opt,name=version_bytes,json=versionBytes,proto3" json:"version_bytes,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Versions     uint32 `protobuf:"varint,34,opt,name=versions,proto3" json:"versions,omitempty"`
+	VersionBytes int64  `protobuf:"varint,35,opt,name=version_bytes,json=versionBytes,proto3" json:"version_bytes,omitempty"`
+	// See raftchat.v1.Message. It remains when the message is deleted. From feature
+	// level 4 on.
+	KeepsReadMarker bool `protobuf:"varint,60,opt,name=keeps_read_marker,json=keepsReadMarker,proto3" json:"keeps_read_marker,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *Message) Reset() {
@@ -2422,6 +2454,13 @@ func (x *Message) GetVersionBytes() int64 {
 		return x.VersionBytes
 	}
 	return 0
+}
+
+func (x *Message) GetKeepsReadMarker() bool {
+	if x != nil {
+		return x.KeepsReadMarker
+	}
+	return false
 }
 
 // Version is the content that an edit or a deletion has replaced. Its key
@@ -4571,8 +4610,7 @@ const file_raftchat_fsm_v1_record_proto_rawDesc = "" +
 	"\x15remove_others_time_ms\x18\x10 \x01(\x03R\x12removeOthersTimeMs\x12&\n" +
 	"\x0fremoval_time_ms\x18\x11 \x01(\x03R\rremovalTimeMs\x12&\n" +
 	"\x0farchive_time_ms\x18\x12 \x01(\x03R\rarchiveTimeMs\x123\n" +
-	"\x16record_keeping_time_ms\x18\x13 \x01(\x03R\x13recordKeepingTimeMs\"\xb9\n" +
-	"\n" +
+	"\x16record_keeping_time_ms\x18\x13 \x01(\x03R\x13recordKeepingTimeMs\"\xa0\v\n" +
 	"\x06Member\x12\x12\n" +
 	"\x04left\x18\x01 \x01(\bR\x04left\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\x04R\x05index\x12\x16\n" +
@@ -4619,7 +4657,12 @@ const file_raftchat_fsm_v1_record_proto_rawDesc = "" +
 	"\bsent_seq\x18\" \x01(\x04R\asentSeq\x121\n" +
 	"\x14invitation_suspended\x18# \x01(\bR\x13invitationSuspended\x12&\n" +
 	"\x0fremoval_time_ms\x18$ \x01(\x03R\rremovalTimeMs\x12\x16\n" +
-	"\x06opened\x18% \x01(\bR\x06opened\"\xce\t\n" +
+	"\x06opened\x18% \x01(\bR\x06opened\x12\x17\n" +
+	"\aown_seq\x18< \x01(\x04R\x06ownSeq\x12,\n" +
+	"\x12archives_when_read\x18= \x01(\bR\x10archivesWhenRead\x12\x1e\n" +
+	"\n" +
+	"acquainted\x18> \x01(\bR\n" +
+	"acquainted\"\xfa\t\n" +
 	"\aMessage\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x16\n" +
 	"\x06number\x18\x02 \x01(\rR\x06number\x12\x17\n" +
@@ -4657,7 +4700,8 @@ const file_raftchat_fsm_v1_record_proto_rawDesc = "" +
 	"\x05payer\x18  \x01(\x04R\x05payer\x12!\n" +
 	"\fpaid_answers\x18! \x01(\rR\vpaidAnswers\x12\x1a\n" +
 	"\bversions\x18\" \x01(\rR\bversions\x12#\n" +
-	"\rversion_bytes\x18# \x01(\x03R\fversionBytes\"\xbe\x01\n" +
+	"\rversion_bytes\x18# \x01(\x03R\fversionBytes\x12*\n" +
+	"\x11keeps_read_marker\x18< \x01(\bR\x0fkeepsReadMarker\"\xbe\x01\n" +
 	"\aVersion\x122\n" +
 	"\acontent\x18\x01 \x01(\v2\x18.raftchat.fsm.v1.MessageR\acontent\x12&\n" +
 	"\x0freplace_time_ms\x18\x02 \x01(\x03R\rreplaceTimeMs\x12\x16\n" +
