@@ -431,8 +431,15 @@ type DeletionPreview struct {
 	HeldRoomId string `protobuf:"bytes,3,opt,name=held_room_id,json=heldRoomId,proto3" json:"held_room_id,omitempty"`
 	// The same with erase, which also concerns deleted accounts with this name.
 	ErasureHeldRoomId string `protobuf:"bytes,4,opt,name=erasure_held_room_id,json=erasureHeldRoomId,proto3" json:"erasure_held_room_id,omitempty"`
-	unknownFields     protoimpl.UnknownFields
-	sizeCache         protoimpl.SizeCache
+	// The rooms that the account owns, and that get another owner or none.
+	OwnedRooms *RoomSample `protobuf:"bytes,60,opt,name=owned_rooms,json=ownedRooms,proto3" json:"owned_rooms,omitempty"`
+	// The private rooms of which the account is the last member. Each is deleted
+	// once none of its authors has an account.
+	AbandonedRooms *RoomSample `protobuf:"bytes,61,opt,name=abandoned_rooms,json=abandonedRooms,proto3" json:"abandoned_rooms,omitempty"`
+	// The number of direct rooms that are deleted, because they have no other user.
+	DeletedDirectRooms uint32 `protobuf:"varint,62,opt,name=deleted_direct_rooms,json=deletedDirectRooms,proto3" json:"deleted_direct_rooms,omitempty"`
+	unknownFields      protoimpl.UnknownFields
+	sizeCache          protoimpl.SizeCache
 }
 
 func (x *DeletionPreview) Reset() {
@@ -491,6 +498,27 @@ func (x *DeletionPreview) GetErasureHeldRoomId() string {
 		return x.ErasureHeldRoomId
 	}
 	return ""
+}
+
+func (x *DeletionPreview) GetOwnedRooms() *RoomSample {
+	if x != nil {
+		return x.OwnedRooms
+	}
+	return nil
+}
+
+func (x *DeletionPreview) GetAbandonedRooms() *RoomSample {
+	if x != nil {
+		return x.AbandonedRooms
+	}
+	return nil
+}
+
+func (x *DeletionPreview) GetDeletedDirectRooms() uint32 {
+	if x != nil {
+		return x.DeletedDirectRooms
+	}
+	return 0
 }
 
 type ListLargestAccountsRequest struct {
@@ -1441,7 +1469,9 @@ type SetRoleRequest struct {
 	// End a ban, and have no effect on a user who is not banned. role must be
 	// NONE. The caller's list of members may be outdated, so a removal never ends
 	// a ban, and the end of a ban never removes a member.
-	EndBan        bool `protobuf:"varint,5,opt,name=end_ban,json=endBan,proto3" json:"end_ban,omitempty"`
+	EndBan bool `protobuf:"varint,5,opt,name=end_ban,json=endBan,proto3" json:"end_ban,omitempty"`
+	// What the caller has seen, and accepts.
+	Expected      *chatpb.Expectation `protobuf:"bytes,60,opt,name=expected,proto3" json:"expected,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1511,6 +1541,13 @@ func (x *SetRoleRequest) GetEndBan() bool {
 	return false
 }
 
+func (x *SetRoleRequest) GetExpected() *chatpb.Expectation {
+	if x != nil {
+		return x.Expected
+	}
+	return nil
+}
+
 type SetRoleResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -1555,7 +1592,9 @@ type SetRecordKeepingRequest struct {
 	// False keeps no further versions. The existing ones stay.
 	KeepVersions *bool `protobuf:"varint,3,opt,name=keep_versions,json=keepVersions,proto3,oneof" json:"keep_versions,omitempty"`
 	// True also sets keep_versions, which stays set after the hold.
-	LegalHold     *bool `protobuf:"varint,4,opt,name=legal_hold,json=legalHold,proto3,oneof" json:"legal_hold,omitempty"`
+	LegalHold *bool `protobuf:"varint,4,opt,name=legal_hold,json=legalHold,proto3,oneof" json:"legal_hold,omitempty"`
+	// What the caller has seen, and accepts.
+	Expected      *chatpb.Expectation `protobuf:"bytes,60,opt,name=expected,proto3" json:"expected,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1618,6 +1657,13 @@ func (x *SetRecordKeepingRequest) GetLegalHold() bool {
 	return false
 }
 
+func (x *SetRecordKeepingRequest) GetExpected() *chatpb.Expectation {
+	if x != nil {
+		return x.Expected
+	}
+	return nil
+}
+
 type SetRecordKeepingResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The room after the call, without the fields that depend on a user.
@@ -1664,9 +1710,11 @@ func (x *SetRecordKeepingResponse) GetRoom() *chatpb.Room {
 }
 
 type DeleteRoomRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	OperationId   string                 `protobuf:"bytes,1,opt,name=operation_id,json=operationId,proto3" json:"operation_id,omitempty"`
-	RoomId        string                 `protobuf:"bytes,2,opt,name=room_id,json=roomId,proto3" json:"room_id,omitempty"`
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	OperationId string                 `protobuf:"bytes,1,opt,name=operation_id,json=operationId,proto3" json:"operation_id,omitempty"`
+	RoomId      string                 `protobuf:"bytes,2,opt,name=room_id,json=roomId,proto3" json:"room_id,omitempty"`
+	// What the caller has seen, and accepts.
+	Expected      *chatpb.Expectation `protobuf:"bytes,60,opt,name=expected,proto3" json:"expected,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1715,6 +1763,13 @@ func (x *DeleteRoomRequest) GetRoomId() string {
 	return ""
 }
 
+func (x *DeleteRoomRequest) GetExpected() *chatpb.Expectation {
+	if x != nil {
+		return x.Expected
+	}
+	return nil
+}
+
 type DeleteRoomResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -1751,6 +1806,223 @@ func (*DeleteRoomResponse) Descriptor() ([]byte, []int) {
 	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{27}
 }
 
+// RoomSample counts rooms, and names the first ones.
+type RoomSample struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Count uint32                 `protobuf:"varint,1,opt,name=count,proto3" json:"count,omitempty"`
+	// At most five.
+	Names         []string `protobuf:"bytes,2,rep,name=names,proto3" json:"names,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RoomSample) Reset() {
+	*x = RoomSample{}
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[28]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RoomSample) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RoomSample) ProtoMessage() {}
+
+func (x *RoomSample) ProtoReflect() protoreflect.Message {
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[28]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RoomSample.ProtoReflect.Descriptor instead.
+func (*RoomSample) Descriptor() ([]byte, []int) {
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{28}
+}
+
+func (x *RoomSample) GetCount() uint32 {
+	if x != nil {
+		return x.Count
+	}
+	return 0
+}
+
+func (x *RoomSample) GetNames() []string {
+	if x != nil {
+		return x.Names
+	}
+	return nil
+}
+
+type PreviewChangeRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The request, which needs no operation_id.
+	//
+	// Types that are valid to be assigned to Change:
+	//
+	//	*PreviewChangeRequest_SetRole
+	//	*PreviewChangeRequest_SetRecordKeeping
+	//	*PreviewChangeRequest_DeleteRoom
+	Change        isPreviewChangeRequest_Change `protobuf_oneof:"change"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PreviewChangeRequest) Reset() {
+	*x = PreviewChangeRequest{}
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[29]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PreviewChangeRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PreviewChangeRequest) ProtoMessage() {}
+
+func (x *PreviewChangeRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[29]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PreviewChangeRequest.ProtoReflect.Descriptor instead.
+func (*PreviewChangeRequest) Descriptor() ([]byte, []int) {
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{29}
+}
+
+func (x *PreviewChangeRequest) GetChange() isPreviewChangeRequest_Change {
+	if x != nil {
+		return x.Change
+	}
+	return nil
+}
+
+func (x *PreviewChangeRequest) GetSetRole() *SetRoleRequest {
+	if x != nil {
+		if x, ok := x.Change.(*PreviewChangeRequest_SetRole); ok {
+			return x.SetRole
+		}
+	}
+	return nil
+}
+
+func (x *PreviewChangeRequest) GetSetRecordKeeping() *SetRecordKeepingRequest {
+	if x != nil {
+		if x, ok := x.Change.(*PreviewChangeRequest_SetRecordKeeping); ok {
+			return x.SetRecordKeeping
+		}
+	}
+	return nil
+}
+
+func (x *PreviewChangeRequest) GetDeleteRoom() *DeleteRoomRequest {
+	if x != nil {
+		if x, ok := x.Change.(*PreviewChangeRequest_DeleteRoom); ok {
+			return x.DeleteRoom
+		}
+	}
+	return nil
+}
+
+type isPreviewChangeRequest_Change interface {
+	isPreviewChangeRequest_Change()
+}
+
+type PreviewChangeRequest_SetRole struct {
+	SetRole *SetRoleRequest `protobuf:"bytes,1,opt,name=set_role,json=setRole,proto3,oneof"`
+}
+
+type PreviewChangeRequest_SetRecordKeeping struct {
+	SetRecordKeeping *SetRecordKeepingRequest `protobuf:"bytes,2,opt,name=set_record_keeping,json=setRecordKeeping,proto3,oneof"`
+}
+
+type PreviewChangeRequest_DeleteRoom struct {
+	DeleteRoom *DeleteRoomRequest `protobuf:"bytes,3,opt,name=delete_room,json=deleteRoom,proto3,oneof"`
+}
+
+func (*PreviewChangeRequest_SetRole) isPreviewChangeRequest_Change() {}
+
+func (*PreviewChangeRequest_SetRecordKeeping) isPreviewChangeRequest_Change() {}
+
+func (*PreviewChangeRequest_DeleteRoom) isPreviewChangeRequest_Change() {}
+
+type PreviewChangeResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The present state and the consequences. Pass it unchanged in the request.
+	Expected *chatpb.Expectation `protobuf:"bytes,1,opt,name=expected,proto3" json:"expected,omitempty"`
+	// Up to five of the users whose invitations end.
+	InvitedUsers []string `protobuf:"bytes,2,rep,name=invited_users,json=invitedUsers,proto3" json:"invited_users,omitempty"`
+	// The room before the change, without the fields that depend on a user.
+	Room          *chatpb.Room `protobuf:"bytes,3,opt,name=room,proto3" json:"room,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PreviewChangeResponse) Reset() {
+	*x = PreviewChangeResponse{}
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[30]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PreviewChangeResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PreviewChangeResponse) ProtoMessage() {}
+
+func (x *PreviewChangeResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[30]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PreviewChangeResponse.ProtoReflect.Descriptor instead.
+func (*PreviewChangeResponse) Descriptor() ([]byte, []int) {
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{30}
+}
+
+func (x *PreviewChangeResponse) GetExpected() *chatpb.Expectation {
+	if x != nil {
+		return x.Expected
+	}
+	return nil
+}
+
+func (x *PreviewChangeResponse) GetInvitedUsers() []string {
+	if x != nil {
+		return x.InvitedUsers
+	}
+	return nil
+}
+
+func (x *PreviewChangeResponse) GetRoom() *chatpb.Room {
+	if x != nil {
+		return x.Room
+	}
+	return nil
+}
+
 type DeleteMessagesRequest struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
 	OperationId string                 `protobuf:"bytes,1,opt,name=operation_id,json=operationId,proto3" json:"operation_id,omitempty"`
@@ -1767,7 +2039,7 @@ type DeleteMessagesRequest struct {
 
 func (x *DeleteMessagesRequest) Reset() {
 	*x = DeleteMessagesRequest{}
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[28]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1779,7 +2051,7 @@ func (x *DeleteMessagesRequest) String() string {
 func (*DeleteMessagesRequest) ProtoMessage() {}
 
 func (x *DeleteMessagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[28]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1792,7 +2064,7 @@ func (x *DeleteMessagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteMessagesRequest.ProtoReflect.Descriptor instead.
 func (*DeleteMessagesRequest) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{28}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *DeleteMessagesRequest) GetOperationId() string {
@@ -1831,7 +2103,7 @@ type DeleteMessagesResponse struct {
 
 func (x *DeleteMessagesResponse) Reset() {
 	*x = DeleteMessagesResponse{}
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[29]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1843,7 +2115,7 @@ func (x *DeleteMessagesResponse) String() string {
 func (*DeleteMessagesResponse) ProtoMessage() {}
 
 func (x *DeleteMessagesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[29]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1856,7 +2128,7 @@ func (x *DeleteMessagesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteMessagesResponse.ProtoReflect.Descriptor instead.
 func (*DeleteMessagesResponse) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{29}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{32}
 }
 
 type ListReportsRequest struct {
@@ -1871,7 +2143,7 @@ type ListReportsRequest struct {
 
 func (x *ListReportsRequest) Reset() {
 	*x = ListReportsRequest{}
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[30]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1883,7 +2155,7 @@ func (x *ListReportsRequest) String() string {
 func (*ListReportsRequest) ProtoMessage() {}
 
 func (x *ListReportsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[30]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1896,7 +2168,7 @@ func (x *ListReportsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListReportsRequest.ProtoReflect.Descriptor instead.
 func (*ListReportsRequest) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{30}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *ListReportsRequest) GetPageSize() int32 {
@@ -1931,7 +2203,7 @@ type ListReportsResponse struct {
 
 func (x *ListReportsResponse) Reset() {
 	*x = ListReportsResponse{}
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[31]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1943,7 +2215,7 @@ func (x *ListReportsResponse) String() string {
 func (*ListReportsResponse) ProtoMessage() {}
 
 func (x *ListReportsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[31]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1956,7 +2228,7 @@ func (x *ListReportsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListReportsResponse.ProtoReflect.Descriptor instead.
 func (*ListReportsResponse) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{31}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *ListReportsResponse) GetReports() []*ManagedReport {
@@ -1979,14 +2251,17 @@ type ResolveReportRequest struct {
 	// The raftchat.v1.Report.id.
 	ReportId string `protobuf:"bytes,2,opt,name=report_id,json=reportId,proto3" json:"report_id,omitempty"`
 	// A note for other operators. At most 1,024 bytes.
-	Resolution    string `protobuf:"bytes,3,opt,name=resolution,proto3" json:"resolution,omitempty"`
+	Resolution string `protobuf:"bytes,3,opt,name=resolution,proto3" json:"resolution,omitempty"`
+	// If it is set, even without a field, the call fails with CHANGED_ELSEWHERE for a
+	// report that is already resolved.
+	Expected      *chatpb.Expectation `protobuf:"bytes,60,opt,name=expected,proto3" json:"expected,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ResolveReportRequest) Reset() {
 	*x = ResolveReportRequest{}
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[32]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1998,7 +2273,7 @@ func (x *ResolveReportRequest) String() string {
 func (*ResolveReportRequest) ProtoMessage() {}
 
 func (x *ResolveReportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[32]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2011,7 +2286,7 @@ func (x *ResolveReportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResolveReportRequest.ProtoReflect.Descriptor instead.
 func (*ResolveReportRequest) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{32}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *ResolveReportRequest) GetOperationId() string {
@@ -2035,6 +2310,13 @@ func (x *ResolveReportRequest) GetResolution() string {
 	return ""
 }
 
+func (x *ResolveReportRequest) GetExpected() *chatpb.Expectation {
+	if x != nil {
+		return x.Expected
+	}
+	return nil
+}
+
 type ResolveReportResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -2043,7 +2325,7 @@ type ResolveReportResponse struct {
 
 func (x *ResolveReportResponse) Reset() {
 	*x = ResolveReportResponse{}
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[33]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2055,7 +2337,7 @@ func (x *ResolveReportResponse) String() string {
 func (*ResolveReportResponse) ProtoMessage() {}
 
 func (x *ResolveReportResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[33]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2068,7 +2350,7 @@ func (x *ResolveReportResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResolveReportResponse.ProtoReflect.Descriptor instead.
 func (*ResolveReportResponse) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{33}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{36}
 }
 
 type GetSettingsRequest struct {
@@ -2079,7 +2361,7 @@ type GetSettingsRequest struct {
 
 func (x *GetSettingsRequest) Reset() {
 	*x = GetSettingsRequest{}
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[34]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2091,7 +2373,7 @@ func (x *GetSettingsRequest) String() string {
 func (*GetSettingsRequest) ProtoMessage() {}
 
 func (x *GetSettingsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[34]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2104,7 +2386,7 @@ func (x *GetSettingsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetSettingsRequest.ProtoReflect.Descriptor instead.
 func (*GetSettingsRequest) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{34}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{37}
 }
 
 type GetSettingsResponse struct {
@@ -2122,7 +2404,7 @@ type GetSettingsResponse struct {
 
 func (x *GetSettingsResponse) Reset() {
 	*x = GetSettingsResponse{}
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[35]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2134,7 +2416,7 @@ func (x *GetSettingsResponse) String() string {
 func (*GetSettingsResponse) ProtoMessage() {}
 
 func (x *GetSettingsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[35]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2147,7 +2429,7 @@ func (x *GetSettingsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetSettingsResponse.ProtoReflect.Descriptor instead.
 func (*GetSettingsResponse) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{35}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *GetSettingsResponse) GetSettings() *chatpb.Settings {
@@ -2211,7 +2493,7 @@ type UpdateSettingsRequest struct {
 
 func (x *UpdateSettingsRequest) Reset() {
 	*x = UpdateSettingsRequest{}
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[36]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2223,7 +2505,7 @@ func (x *UpdateSettingsRequest) String() string {
 func (*UpdateSettingsRequest) ProtoMessage() {}
 
 func (x *UpdateSettingsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[36]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2236,7 +2518,7 @@ func (x *UpdateSettingsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateSettingsRequest.ProtoReflect.Descriptor instead.
 func (*UpdateSettingsRequest) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{36}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *UpdateSettingsRequest) GetOperationId() string {
@@ -2342,7 +2624,7 @@ type UpdateSettingsResponse struct {
 
 func (x *UpdateSettingsResponse) Reset() {
 	*x = UpdateSettingsResponse{}
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[37]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2354,7 +2636,7 @@ func (x *UpdateSettingsResponse) String() string {
 func (*UpdateSettingsResponse) ProtoMessage() {}
 
 func (x *UpdateSettingsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[37]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2367,7 +2649,7 @@ func (x *UpdateSettingsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateSettingsResponse.ProtoReflect.Descriptor instead.
 func (*UpdateSettingsResponse) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{37}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *UpdateSettingsResponse) GetSettings() *chatpb.Settings {
@@ -2392,7 +2674,7 @@ type ListSinksRequest struct {
 
 func (x *ListSinksRequest) Reset() {
 	*x = ListSinksRequest{}
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[38]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2404,7 +2686,7 @@ func (x *ListSinksRequest) String() string {
 func (*ListSinksRequest) ProtoMessage() {}
 
 func (x *ListSinksRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[38]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2417,7 +2699,7 @@ func (x *ListSinksRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSinksRequest.ProtoReflect.Descriptor instead.
 func (*ListSinksRequest) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{38}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{41}
 }
 
 type ListSinksResponse struct {
@@ -2430,7 +2712,7 @@ type ListSinksResponse struct {
 
 func (x *ListSinksResponse) Reset() {
 	*x = ListSinksResponse{}
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[39]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2442,7 +2724,7 @@ func (x *ListSinksResponse) String() string {
 func (*ListSinksResponse) ProtoMessage() {}
 
 func (x *ListSinksResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[39]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2455,7 +2737,7 @@ func (x *ListSinksResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSinksResponse.ProtoReflect.Descriptor instead.
 func (*ListSinksResponse) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{39}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *ListSinksResponse) GetSinks() []*Sink {
@@ -2505,13 +2787,17 @@ const file_raftchat_admin_v1_admin_proto_rawDesc = "" +
 	"\x14ListAccountsResponse\x12=\n" +
 	"\baccounts\x18\x01 \x03(\v2!.raftchat.admin.v1.ManagedAccountR\baccounts\x12&\n" +
 	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x12M\n" +
-	"\x10deletion_preview\x18\x03 \x01(\v2\".raftchat.admin.v1.DeletionPreviewR\x0fdeletionPreview\"\x9a\x01\n" +
+	"\x10deletion_preview\x18\x03 \x01(\v2\".raftchat.admin.v1.DeletionPreviewR\x0fdeletionPreview\"\xd4\x02\n" +
 	"\x0fDeletionPreview\x12\x18\n" +
 	"\adeleted\x18\x01 \x01(\bR\adeleted\x12\x1a\n" +
 	"\berasable\x18\x02 \x01(\bR\berasable\x12 \n" +
 	"\fheld_room_id\x18\x03 \x01(\tR\n" +
 	"heldRoomId\x12/\n" +
-	"\x14erasure_held_room_id\x18\x04 \x01(\tR\x11erasureHeldRoomId\"9\n" +
+	"\x14erasure_held_room_id\x18\x04 \x01(\tR\x11erasureHeldRoomId\x12>\n" +
+	"\vowned_rooms\x18< \x01(\v2\x1d.raftchat.admin.v1.RoomSampleR\n" +
+	"ownedRooms\x12F\n" +
+	"\x0fabandoned_rooms\x18= \x01(\v2\x1d.raftchat.admin.v1.RoomSampleR\x0eabandonedRooms\x120\n" +
+	"\x14deleted_direct_rooms\x18> \x01(\rR\x12deletedDirectRooms\"9\n" +
 	"\x1aListLargestAccountsRequest\x12\x1b\n" +
 	"\tpage_size\x18\x01 \x01(\x05R\bpageSize\"\\\n" +
 	"\x1bListLargestAccountsResponse\x12=\n" +
@@ -2575,28 +2861,45 @@ const file_raftchat_admin_v1_admin_proto_rawDesc = "" +
 	"\x04role\x18\x04 \x01(\x0e2\x17.raftchat.v1.MemberRoleR\x04role\"l\n" +
 	"\x13ListMembersResponse\x12-\n" +
 	"\amembers\x18\x01 \x03(\v2\x13.raftchat.v1.MemberR\amembers\x12&\n" +
-	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\xa6\x01\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\xdc\x01\n" +
 	"\x0eSetRoleRequest\x12!\n" +
 	"\foperation_id\x18\x01 \x01(\tR\voperationId\x12\x17\n" +
 	"\aroom_id\x18\x02 \x01(\tR\x06roomId\x12\x12\n" +
 	"\x04user\x18\x03 \x01(\tR\x04user\x12+\n" +
 	"\x04role\x18\x04 \x01(\x0e2\x17.raftchat.v1.MemberRoleR\x04role\x12\x17\n" +
-	"\aend_ban\x18\x05 \x01(\bR\x06endBan\"\x11\n" +
-	"\x0fSetRoleResponse\"\xc4\x01\n" +
+	"\aend_ban\x18\x05 \x01(\bR\x06endBan\x124\n" +
+	"\bexpected\x18< \x01(\v2\x18.raftchat.v1.ExpectationR\bexpected\"\x11\n" +
+	"\x0fSetRoleResponse\"\xfa\x01\n" +
 	"\x17SetRecordKeepingRequest\x12!\n" +
 	"\foperation_id\x18\x01 \x01(\tR\voperationId\x12\x17\n" +
 	"\aroom_id\x18\x02 \x01(\tR\x06roomId\x12(\n" +
 	"\rkeep_versions\x18\x03 \x01(\bH\x00R\fkeepVersions\x88\x01\x01\x12\"\n" +
 	"\n" +
-	"legal_hold\x18\x04 \x01(\bH\x01R\tlegalHold\x88\x01\x01B\x10\n" +
+	"legal_hold\x18\x04 \x01(\bH\x01R\tlegalHold\x88\x01\x01\x124\n" +
+	"\bexpected\x18< \x01(\v2\x18.raftchat.v1.ExpectationR\bexpectedB\x10\n" +
 	"\x0e_keep_versionsB\r\n" +
 	"\v_legal_hold\"A\n" +
 	"\x18SetRecordKeepingResponse\x12%\n" +
-	"\x04room\x18\x01 \x01(\v2\x11.raftchat.v1.RoomR\x04room\"O\n" +
+	"\x04room\x18\x01 \x01(\v2\x11.raftchat.v1.RoomR\x04room\"\x85\x01\n" +
 	"\x11DeleteRoomRequest\x12!\n" +
 	"\foperation_id\x18\x01 \x01(\tR\voperationId\x12\x17\n" +
-	"\aroom_id\x18\x02 \x01(\tR\x06roomId\"\x14\n" +
-	"\x12DeleteRoomResponse\"\x9b\x01\n" +
+	"\aroom_id\x18\x02 \x01(\tR\x06roomId\x124\n" +
+	"\bexpected\x18< \x01(\v2\x18.raftchat.v1.ExpectationR\bexpected\"\x14\n" +
+	"\x12DeleteRoomResponse\"8\n" +
+	"\n" +
+	"RoomSample\x12\x14\n" +
+	"\x05count\x18\x01 \x01(\rR\x05count\x12\x14\n" +
+	"\x05names\x18\x02 \x03(\tR\x05names\"\x85\x02\n" +
+	"\x14PreviewChangeRequest\x12>\n" +
+	"\bset_role\x18\x01 \x01(\v2!.raftchat.admin.v1.SetRoleRequestH\x00R\asetRole\x12Z\n" +
+	"\x12set_record_keeping\x18\x02 \x01(\v2*.raftchat.admin.v1.SetRecordKeepingRequestH\x00R\x10setRecordKeeping\x12G\n" +
+	"\vdelete_room\x18\x03 \x01(\v2$.raftchat.admin.v1.DeleteRoomRequestH\x00R\n" +
+	"deleteRoomB\b\n" +
+	"\x06change\"\x99\x01\n" +
+	"\x15PreviewChangeResponse\x124\n" +
+	"\bexpected\x18\x01 \x01(\v2\x18.raftchat.v1.ExpectationR\bexpected\x12#\n" +
+	"\rinvited_users\x18\x02 \x03(\tR\finvitedUsers\x12%\n" +
+	"\x04room\x18\x03 \x01(\v2\x11.raftchat.v1.RoomR\x04room\"\x9b\x01\n" +
 	"\x15DeleteMessagesRequest\x12!\n" +
 	"\foperation_id\x18\x01 \x01(\tR\voperationId\x12\x17\n" +
 	"\aroom_id\x18\x02 \x01(\tR\x06roomId\x12\x12\n" +
@@ -2610,13 +2913,14 @@ const file_raftchat_admin_v1_admin_proto_rawDesc = "" +
 	"\bresolved\x18\x03 \x01(\bR\bresolved\"y\n" +
 	"\x13ListReportsResponse\x12:\n" +
 	"\areports\x18\x01 \x03(\v2 .raftchat.admin.v1.ManagedReportR\areports\x12&\n" +
-	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"v\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\xac\x01\n" +
 	"\x14ResolveReportRequest\x12!\n" +
 	"\foperation_id\x18\x01 \x01(\tR\voperationId\x12\x1b\n" +
 	"\treport_id\x18\x02 \x01(\tR\breportId\x12\x1e\n" +
 	"\n" +
 	"resolution\x18\x03 \x01(\tR\n" +
-	"resolution\"\x17\n" +
+	"resolution\x124\n" +
+	"\bexpected\x18< \x01(\v2\x18.raftchat.v1.ExpectationR\bexpected\"\x17\n" +
 	"\x15ResolveReportResponse\"\x14\n" +
 	"\x12GetSettingsRequest\"\xab\x01\n" +
 	"\x13GetSettingsResponse\x121\n" +
@@ -2652,7 +2956,7 @@ const file_raftchat_admin_v1_admin_proto_rawDesc = "" +
 	"\rbackup_window\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\fbackupWindow\"\x12\n" +
 	"\x10ListSinksRequest\"B\n" +
 	"\x11ListSinksResponse\x12-\n" +
-	"\x05sinks\x18\x01 \x03(\v2\x17.raftchat.admin.v1.SinkR\x05sinks2\xe1\x0e\n" +
+	"\x05sinks\x18\x01 \x03(\v2\x17.raftchat.admin.v1.SinkR\x05sinks2\xcc\x0f\n" +
 	"\fAdminService\x12f\n" +
 	"\fListAccounts\x12&.raftchat.admin.v1.ListAccountsRequest\x1a'.raftchat.admin.v1.ListAccountsResponse\"\x05\x88\xe1\xfd\x06\x01\x12{\n" +
 	"\x13ListLargestAccounts\x12-.raftchat.admin.v1.ListLargestAccountsRequest\x1a..raftchat.admin.v1.ListLargestAccountsResponse\"\x05\x88\xe1\xfd\x06\x01\x12i\n" +
@@ -2666,7 +2970,8 @@ const file_raftchat_admin_v1_admin_proto_rawDesc = "" +
 	"\aSetRole\x12!.raftchat.admin.v1.SetRoleRequest\x1a\".raftchat.admin.v1.SetRoleResponse\"\x05\x88\xe1\xfd\x06\x03\x12r\n" +
 	"\x10SetRecordKeeping\x12*.raftchat.admin.v1.SetRecordKeepingRequest\x1a+.raftchat.admin.v1.SetRecordKeepingResponse\"\x05\x88\xe1\xfd\x06\x03\x12`\n" +
 	"\n" +
-	"DeleteRoom\x12$.raftchat.admin.v1.DeleteRoomRequest\x1a%.raftchat.admin.v1.DeleteRoomResponse\"\x05\x88\xe1\xfd\x06\x03\x12l\n" +
+	"DeleteRoom\x12$.raftchat.admin.v1.DeleteRoomRequest\x1a%.raftchat.admin.v1.DeleteRoomResponse\"\x05\x88\xe1\xfd\x06\x03\x12i\n" +
+	"\rPreviewChange\x12'.raftchat.admin.v1.PreviewChangeRequest\x1a(.raftchat.admin.v1.PreviewChangeResponse\"\x05\x88\xe1\xfd\x06\x01\x12l\n" +
 	"\x0eDeleteMessages\x12(.raftchat.admin.v1.DeleteMessagesRequest\x1a).raftchat.admin.v1.DeleteMessagesResponse\"\x05\x88\xe1\xfd\x06\x03\x12c\n" +
 	"\vListReports\x12%.raftchat.admin.v1.ListReportsRequest\x1a&.raftchat.admin.v1.ListReportsResponse\"\x05\x88\xe1\xfd\x06\x01\x12i\n" +
 	"\rResolveReport\x12'.raftchat.admin.v1.ResolveReportRequest\x1a(.raftchat.admin.v1.ResolveReportResponse\"\x05\x88\xe1\xfd\x06\x03\x12c\n" +
@@ -2686,7 +2991,7 @@ func file_raftchat_admin_v1_admin_proto_rawDescGZIP() []byte {
 	return file_raftchat_admin_v1_admin_proto_rawDescData
 }
 
-var file_raftchat_admin_v1_admin_proto_msgTypes = make([]protoimpl.MessageInfo, 40)
+var file_raftchat_admin_v1_admin_proto_msgTypes = make([]protoimpl.MessageInfo, 43)
 var file_raftchat_admin_v1_admin_proto_goTypes = []any{
 	(*ManagedAccount)(nil),              // 0: raftchat.admin.v1.ManagedAccount
 	(*ManagedReport)(nil),               // 1: raftchat.admin.v1.ManagedReport
@@ -2716,99 +3021,116 @@ var file_raftchat_admin_v1_admin_proto_goTypes = []any{
 	(*SetRecordKeepingResponse)(nil),    // 25: raftchat.admin.v1.SetRecordKeepingResponse
 	(*DeleteRoomRequest)(nil),           // 26: raftchat.admin.v1.DeleteRoomRequest
 	(*DeleteRoomResponse)(nil),          // 27: raftchat.admin.v1.DeleteRoomResponse
-	(*DeleteMessagesRequest)(nil),       // 28: raftchat.admin.v1.DeleteMessagesRequest
-	(*DeleteMessagesResponse)(nil),      // 29: raftchat.admin.v1.DeleteMessagesResponse
-	(*ListReportsRequest)(nil),          // 30: raftchat.admin.v1.ListReportsRequest
-	(*ListReportsResponse)(nil),         // 31: raftchat.admin.v1.ListReportsResponse
-	(*ResolveReportRequest)(nil),        // 32: raftchat.admin.v1.ResolveReportRequest
-	(*ResolveReportResponse)(nil),       // 33: raftchat.admin.v1.ResolveReportResponse
-	(*GetSettingsRequest)(nil),          // 34: raftchat.admin.v1.GetSettingsRequest
-	(*GetSettingsResponse)(nil),         // 35: raftchat.admin.v1.GetSettingsResponse
-	(*UpdateSettingsRequest)(nil),       // 36: raftchat.admin.v1.UpdateSettingsRequest
-	(*UpdateSettingsResponse)(nil),      // 37: raftchat.admin.v1.UpdateSettingsResponse
-	(*ListSinksRequest)(nil),            // 38: raftchat.admin.v1.ListSinksRequest
-	(*ListSinksResponse)(nil),           // 39: raftchat.admin.v1.ListSinksResponse
-	(*chatpb.Account)(nil),              // 40: raftchat.v1.Account
-	(*chatpb.Report)(nil),               // 41: raftchat.v1.Report
-	(*timestamppb.Timestamp)(nil),       // 42: google.protobuf.Timestamp
-	(*chatpb.Room)(nil),                 // 43: raftchat.v1.Room
-	(*durationpb.Duration)(nil),         // 44: google.protobuf.Duration
-	(chatpb.AccountKind)(0),             // 45: raftchat.v1.AccountKind
-	(chatpb.MemberRole)(0),              // 46: raftchat.v1.MemberRole
-	(*chatpb.Member)(nil),               // 47: raftchat.v1.Member
-	(*chatpb.Settings)(nil),             // 48: raftchat.v1.Settings
+	(*RoomSample)(nil),                  // 28: raftchat.admin.v1.RoomSample
+	(*PreviewChangeRequest)(nil),        // 29: raftchat.admin.v1.PreviewChangeRequest
+	(*PreviewChangeResponse)(nil),       // 30: raftchat.admin.v1.PreviewChangeResponse
+	(*DeleteMessagesRequest)(nil),       // 31: raftchat.admin.v1.DeleteMessagesRequest
+	(*DeleteMessagesResponse)(nil),      // 32: raftchat.admin.v1.DeleteMessagesResponse
+	(*ListReportsRequest)(nil),          // 33: raftchat.admin.v1.ListReportsRequest
+	(*ListReportsResponse)(nil),         // 34: raftchat.admin.v1.ListReportsResponse
+	(*ResolveReportRequest)(nil),        // 35: raftchat.admin.v1.ResolveReportRequest
+	(*ResolveReportResponse)(nil),       // 36: raftchat.admin.v1.ResolveReportResponse
+	(*GetSettingsRequest)(nil),          // 37: raftchat.admin.v1.GetSettingsRequest
+	(*GetSettingsResponse)(nil),         // 38: raftchat.admin.v1.GetSettingsResponse
+	(*UpdateSettingsRequest)(nil),       // 39: raftchat.admin.v1.UpdateSettingsRequest
+	(*UpdateSettingsResponse)(nil),      // 40: raftchat.admin.v1.UpdateSettingsResponse
+	(*ListSinksRequest)(nil),            // 41: raftchat.admin.v1.ListSinksRequest
+	(*ListSinksResponse)(nil),           // 42: raftchat.admin.v1.ListSinksResponse
+	(*chatpb.Account)(nil),              // 43: raftchat.v1.Account
+	(*chatpb.Report)(nil),               // 44: raftchat.v1.Report
+	(*timestamppb.Timestamp)(nil),       // 45: google.protobuf.Timestamp
+	(*chatpb.Room)(nil),                 // 46: raftchat.v1.Room
+	(*durationpb.Duration)(nil),         // 47: google.protobuf.Duration
+	(chatpb.AccountKind)(0),             // 48: raftchat.v1.AccountKind
+	(chatpb.MemberRole)(0),              // 49: raftchat.v1.MemberRole
+	(*chatpb.Member)(nil),               // 50: raftchat.v1.Member
+	(*chatpb.Expectation)(nil),          // 51: raftchat.v1.Expectation
+	(*chatpb.Settings)(nil),             // 52: raftchat.v1.Settings
 }
 var file_raftchat_admin_v1_admin_proto_depIdxs = []int32{
-	40, // 0: raftchat.admin.v1.ManagedAccount.account:type_name -> raftchat.v1.Account
-	41, // 1: raftchat.admin.v1.ManagedReport.report:type_name -> raftchat.v1.Report
-	42, // 2: raftchat.admin.v1.ManagedReport.create_time:type_name -> google.protobuf.Timestamp
-	43, // 3: raftchat.admin.v1.ManagedReport.room:type_name -> raftchat.v1.Room
-	42, // 4: raftchat.admin.v1.ManagedReport.resolve_time:type_name -> google.protobuf.Timestamp
-	44, // 5: raftchat.admin.v1.Sink.lag:type_name -> google.protobuf.Duration
-	44, // 6: raftchat.admin.v1.Sink.max_lag:type_name -> google.protobuf.Duration
+	43, // 0: raftchat.admin.v1.ManagedAccount.account:type_name -> raftchat.v1.Account
+	44, // 1: raftchat.admin.v1.ManagedReport.report:type_name -> raftchat.v1.Report
+	45, // 2: raftchat.admin.v1.ManagedReport.create_time:type_name -> google.protobuf.Timestamp
+	46, // 3: raftchat.admin.v1.ManagedReport.room:type_name -> raftchat.v1.Room
+	45, // 4: raftchat.admin.v1.ManagedReport.resolve_time:type_name -> google.protobuf.Timestamp
+	47, // 5: raftchat.admin.v1.Sink.lag:type_name -> google.protobuf.Duration
+	47, // 6: raftchat.admin.v1.Sink.max_lag:type_name -> google.protobuf.Duration
 	0,  // 7: raftchat.admin.v1.ListAccountsResponse.accounts:type_name -> raftchat.admin.v1.ManagedAccount
 	5,  // 8: raftchat.admin.v1.ListAccountsResponse.deletion_preview:type_name -> raftchat.admin.v1.DeletionPreview
-	0,  // 9: raftchat.admin.v1.ListLargestAccountsResponse.accounts:type_name -> raftchat.admin.v1.ManagedAccount
-	45, // 10: raftchat.admin.v1.CreateAccountRequest.kind:type_name -> raftchat.v1.AccountKind
-	0,  // 11: raftchat.admin.v1.CreateAccountResponse.account:type_name -> raftchat.admin.v1.ManagedAccount
-	45, // 12: raftchat.admin.v1.UpdateAccountRequest.kind:type_name -> raftchat.v1.AccountKind
-	0,  // 13: raftchat.admin.v1.UpdateAccountResponse.account:type_name -> raftchat.admin.v1.ManagedAccount
-	43, // 14: raftchat.admin.v1.ListRoomsResponse.rooms:type_name -> raftchat.v1.Room
-	46, // 15: raftchat.admin.v1.ListMembersRequest.role:type_name -> raftchat.v1.MemberRole
-	47, // 16: raftchat.admin.v1.ListMembersResponse.members:type_name -> raftchat.v1.Member
-	46, // 17: raftchat.admin.v1.SetRoleRequest.role:type_name -> raftchat.v1.MemberRole
-	43, // 18: raftchat.admin.v1.SetRecordKeepingResponse.room:type_name -> raftchat.v1.Room
-	1,  // 19: raftchat.admin.v1.ListReportsResponse.reports:type_name -> raftchat.admin.v1.ManagedReport
-	48, // 20: raftchat.admin.v1.GetSettingsResponse.settings:type_name -> raftchat.v1.Settings
-	44, // 21: raftchat.admin.v1.GetSettingsResponse.backup_window:type_name -> google.protobuf.Duration
-	44, // 22: raftchat.admin.v1.UpdateSettingsRequest.edit_window:type_name -> google.protobuf.Duration
-	44, // 23: raftchat.admin.v1.UpdateSettingsRequest.delete_window:type_name -> google.protobuf.Duration
-	44, // 24: raftchat.admin.v1.UpdateSettingsRequest.retention:type_name -> google.protobuf.Duration
-	44, // 25: raftchat.admin.v1.UpdateSettingsRequest.backup_window:type_name -> google.protobuf.Duration
-	48, // 26: raftchat.admin.v1.UpdateSettingsResponse.settings:type_name -> raftchat.v1.Settings
-	44, // 27: raftchat.admin.v1.UpdateSettingsResponse.backup_window:type_name -> google.protobuf.Duration
-	2,  // 28: raftchat.admin.v1.ListSinksResponse.sinks:type_name -> raftchat.admin.v1.Sink
-	3,  // 29: raftchat.admin.v1.AdminService.ListAccounts:input_type -> raftchat.admin.v1.ListAccountsRequest
-	6,  // 30: raftchat.admin.v1.AdminService.ListLargestAccounts:input_type -> raftchat.admin.v1.ListLargestAccountsRequest
-	8,  // 31: raftchat.admin.v1.AdminService.CreateAccount:input_type -> raftchat.admin.v1.CreateAccountRequest
-	10, // 32: raftchat.admin.v1.AdminService.UpdateAccount:input_type -> raftchat.admin.v1.UpdateAccountRequest
-	12, // 33: raftchat.admin.v1.AdminService.CreateToken:input_type -> raftchat.admin.v1.CreateTokenRequest
-	14, // 34: raftchat.admin.v1.AdminService.DeleteAccount:input_type -> raftchat.admin.v1.DeleteAccountRequest
-	16, // 35: raftchat.admin.v1.AdminService.ReleaseName:input_type -> raftchat.admin.v1.ReleaseNameRequest
-	18, // 36: raftchat.admin.v1.AdminService.ListRooms:input_type -> raftchat.admin.v1.ListRoomsRequest
-	20, // 37: raftchat.admin.v1.AdminService.ListMembers:input_type -> raftchat.admin.v1.ListMembersRequest
-	22, // 38: raftchat.admin.v1.AdminService.SetRole:input_type -> raftchat.admin.v1.SetRoleRequest
-	24, // 39: raftchat.admin.v1.AdminService.SetRecordKeeping:input_type -> raftchat.admin.v1.SetRecordKeepingRequest
-	26, // 40: raftchat.admin.v1.AdminService.DeleteRoom:input_type -> raftchat.admin.v1.DeleteRoomRequest
-	28, // 41: raftchat.admin.v1.AdminService.DeleteMessages:input_type -> raftchat.admin.v1.DeleteMessagesRequest
-	30, // 42: raftchat.admin.v1.AdminService.ListReports:input_type -> raftchat.admin.v1.ListReportsRequest
-	32, // 43: raftchat.admin.v1.AdminService.ResolveReport:input_type -> raftchat.admin.v1.ResolveReportRequest
-	34, // 44: raftchat.admin.v1.AdminService.GetSettings:input_type -> raftchat.admin.v1.GetSettingsRequest
-	36, // 45: raftchat.admin.v1.AdminService.UpdateSettings:input_type -> raftchat.admin.v1.UpdateSettingsRequest
-	38, // 46: raftchat.admin.v1.AdminService.ListSinks:input_type -> raftchat.admin.v1.ListSinksRequest
-	4,  // 47: raftchat.admin.v1.AdminService.ListAccounts:output_type -> raftchat.admin.v1.ListAccountsResponse
-	7,  // 48: raftchat.admin.v1.AdminService.ListLargestAccounts:output_type -> raftchat.admin.v1.ListLargestAccountsResponse
-	9,  // 49: raftchat.admin.v1.AdminService.CreateAccount:output_type -> raftchat.admin.v1.CreateAccountResponse
-	11, // 50: raftchat.admin.v1.AdminService.UpdateAccount:output_type -> raftchat.admin.v1.UpdateAccountResponse
-	13, // 51: raftchat.admin.v1.AdminService.CreateToken:output_type -> raftchat.admin.v1.CreateTokenResponse
-	15, // 52: raftchat.admin.v1.AdminService.DeleteAccount:output_type -> raftchat.admin.v1.DeleteAccountResponse
-	17, // 53: raftchat.admin.v1.AdminService.ReleaseName:output_type -> raftchat.admin.v1.ReleaseNameResponse
-	19, // 54: raftchat.admin.v1.AdminService.ListRooms:output_type -> raftchat.admin.v1.ListRoomsResponse
-	21, // 55: raftchat.admin.v1.AdminService.ListMembers:output_type -> raftchat.admin.v1.ListMembersResponse
-	23, // 56: raftchat.admin.v1.AdminService.SetRole:output_type -> raftchat.admin.v1.SetRoleResponse
-	25, // 57: raftchat.admin.v1.AdminService.SetRecordKeeping:output_type -> raftchat.admin.v1.SetRecordKeepingResponse
-	27, // 58: raftchat.admin.v1.AdminService.DeleteRoom:output_type -> raftchat.admin.v1.DeleteRoomResponse
-	29, // 59: raftchat.admin.v1.AdminService.DeleteMessages:output_type -> raftchat.admin.v1.DeleteMessagesResponse
-	31, // 60: raftchat.admin.v1.AdminService.ListReports:output_type -> raftchat.admin.v1.ListReportsResponse
-	33, // 61: raftchat.admin.v1.AdminService.ResolveReport:output_type -> raftchat.admin.v1.ResolveReportResponse
-	35, // 62: raftchat.admin.v1.AdminService.GetSettings:output_type -> raftchat.admin.v1.GetSettingsResponse
-	37, // 63: raftchat.admin.v1.AdminService.UpdateSettings:output_type -> raftchat.admin.v1.UpdateSettingsResponse
-	39, // 64: raftchat.admin.v1.AdminService.ListSinks:output_type -> raftchat.admin.v1.ListSinksResponse
-	47, // [47:65] is the sub-list for method output_type
-	29, // [29:47] is the sub-list for method input_type
-	29, // [29:29] is the sub-list for extension type_name
-	29, // [29:29] is the sub-list for extension extendee
-	0,  // [0:29] is the sub-list for field type_name
+	28, // 9: raftchat.admin.v1.DeletionPreview.owned_rooms:type_name -> raftchat.admin.v1.RoomSample
+	28, // 10: raftchat.admin.v1.DeletionPreview.abandoned_rooms:type_name -> raftchat.admin.v1.RoomSample
+	0,  // 11: raftchat.admin.v1.ListLargestAccountsResponse.accounts:type_name -> raftchat.admin.v1.ManagedAccount
+	48, // 12: raftchat.admin.v1.CreateAccountRequest.kind:type_name -> raftchat.v1.AccountKind
+	0,  // 13: raftchat.admin.v1.CreateAccountResponse.account:type_name -> raftchat.admin.v1.ManagedAccount
+	48, // 14: raftchat.admin.v1.UpdateAccountRequest.kind:type_name -> raftchat.v1.AccountKind
+	0,  // 15: raftchat.admin.v1.UpdateAccountResponse.account:type_name -> raftchat.admin.v1.ManagedAccount
+	46, // 16: raftchat.admin.v1.ListRoomsResponse.rooms:type_name -> raftchat.v1.Room
+	49, // 17: raftchat.admin.v1.ListMembersRequest.role:type_name -> raftchat.v1.MemberRole
+	50, // 18: raftchat.admin.v1.ListMembersResponse.members:type_name -> raftchat.v1.Member
+	49, // 19: raftchat.admin.v1.SetRoleRequest.role:type_name -> raftchat.v1.MemberRole
+	51, // 20: raftchat.admin.v1.SetRoleRequest.expected:type_name -> raftchat.v1.Expectation
+	51, // 21: raftchat.admin.v1.SetRecordKeepingRequest.expected:type_name -> raftchat.v1.Expectation
+	46, // 22: raftchat.admin.v1.SetRecordKeepingResponse.room:type_name -> raftchat.v1.Room
+	51, // 23: raftchat.admin.v1.DeleteRoomRequest.expected:type_name -> raftchat.v1.Expectation
+	22, // 24: raftchat.admin.v1.PreviewChangeRequest.set_role:type_name -> raftchat.admin.v1.SetRoleRequest
+	24, // 25: raftchat.admin.v1.PreviewChangeRequest.set_record_keeping:type_name -> raftchat.admin.v1.SetRecordKeepingRequest
+	26, // 26: raftchat.admin.v1.PreviewChangeRequest.delete_room:type_name -> raftchat.admin.v1.DeleteRoomRequest
+	51, // 27: raftchat.admin.v1.PreviewChangeResponse.expected:type_name -> raftchat.v1.Expectation
+	46, // 28: raftchat.admin.v1.PreviewChangeResponse.room:type_name -> raftchat.v1.Room
+	1,  // 29: raftchat.admin.v1.ListReportsResponse.reports:type_name -> raftchat.admin.v1.ManagedReport
+	51, // 30: raftchat.admin.v1.ResolveReportRequest.expected:type_name -> raftchat.v1.Expectation
+	52, // 31: raftchat.admin.v1.GetSettingsResponse.settings:type_name -> raftchat.v1.Settings
+	47, // 32: raftchat.admin.v1.GetSettingsResponse.backup_window:type_name -> google.protobuf.Duration
+	47, // 33: raftchat.admin.v1.UpdateSettingsRequest.edit_window:type_name -> google.protobuf.Duration
+	47, // 34: raftchat.admin.v1.UpdateSettingsRequest.delete_window:type_name -> google.protobuf.Duration
+	47, // 35: raftchat.admin.v1.UpdateSettingsRequest.retention:type_name -> google.protobuf.Duration
+	47, // 36: raftchat.admin.v1.UpdateSettingsRequest.backup_window:type_name -> google.protobuf.Duration
+	52, // 37: raftchat.admin.v1.UpdateSettingsResponse.settings:type_name -> raftchat.v1.Settings
+	47, // 38: raftchat.admin.v1.UpdateSettingsResponse.backup_window:type_name -> google.protobuf.Duration
+	2,  // 39: raftchat.admin.v1.ListSinksResponse.sinks:type_name -> raftchat.admin.v1.Sink
+	3,  // 40: raftchat.admin.v1.AdminService.ListAccounts:input_type -> raftchat.admin.v1.ListAccountsRequest
+	6,  // 41: raftchat.admin.v1.AdminService.ListLargestAccounts:input_type -> raftchat.admin.v1.ListLargestAccountsRequest
+	8,  // 42: raftchat.admin.v1.AdminService.CreateAccount:input_type -> raftchat.admin.v1.CreateAccountRequest
+	10, // 43: raftchat.admin.v1.AdminService.UpdateAccount:input_type -> raftchat.admin.v1.UpdateAccountRequest
+	12, // 44: raftchat.admin.v1.AdminService.CreateToken:input_type -> raftchat.admin.v1.CreateTokenRequest
+	14, // 45: raftchat.admin.v1.AdminService.DeleteAccount:input_type -> raftchat.admin.v1.DeleteAccountRequest
+	16, // 46: raftchat.admin.v1.AdminService.ReleaseName:input_type -> raftchat.admin.v1.ReleaseNameRequest
+	18, // 47: raftchat.admin.v1.AdminService.ListRooms:input_type -> raftchat.admin.v1.ListRoomsRequest
+	20, // 48: raftchat.admin.v1.AdminService.ListMembers:input_type -> raftchat.admin.v1.ListMembersRequest
+	22, // 49: raftchat.admin.v1.AdminService.SetRole:input_type -> raftchat.admin.v1.SetRoleRequest
+	24, // 50: raftchat.admin.v1.AdminService.SetRecordKeeping:input_type -> raftchat.admin.v1.SetRecordKeepingRequest
+	26, // 51: raftchat.admin.v1.AdminService.DeleteRoom:input_type -> raftchat.admin.v1.DeleteRoomRequest
+	29, // 52: raftchat.admin.v1.AdminService.PreviewChange:input_type -> raftchat.admin.v1.PreviewChangeRequest
+	31, // 53: raftchat.admin.v1.AdminService.DeleteMessages:input_type -> raftchat.admin.v1.DeleteMessagesRequest
+	33, // 54: raftchat.admin.v1.AdminService.ListReports:input_type -> raftchat.admin.v1.ListReportsRequest
+	35, // 55: raftchat.admin.v1.AdminService.ResolveReport:input_type -> raftchat.admin.v1.ResolveReportRequest
+	37, // 56: raftchat.admin.v1.AdminService.GetSettings:input_type -> raftchat.admin.v1.GetSettingsRequest
+	39, // 57: raftchat.admin.v1.AdminService.UpdateSettings:input_type -> raftchat.admin.v1.UpdateSettingsRequest
+	41, // 58: raftchat.admin.v1.AdminService.ListSinks:input_type -> raftchat.admin.v1.ListSinksRequest
+	4,  // 59: raftchat.admin.v1.AdminService.ListAccounts:output_type -> raftchat.admin.v1.ListAccountsResponse
+	7,  // 60: raftchat.admin.v1.AdminService.ListLargestAccounts:output_type -> raftchat.admin.v1.ListLargestAccountsResponse
+	9,  // 61: raftchat.admin.v1.AdminService.CreateAccount:output_type -> raftchat.admin.v1.CreateAccountResponse
+	11, // 62: raftchat.admin.v1.AdminService.UpdateAccount:output_type -> raftchat.admin.v1.UpdateAccountResponse
+	13, // 63: raftchat.admin.v1.AdminService.CreateToken:output_type -> raftchat.admin.v1.CreateTokenResponse
+	15, // 64: raftchat.admin.v1.AdminService.DeleteAccount:output_type -> raftchat.admin.v1.DeleteAccountResponse
+	17, // 65: raftchat.admin.v1.AdminService.ReleaseName:output_type -> raftchat.admin.v1.ReleaseNameResponse
+	19, // 66: raftchat.admin.v1.AdminService.ListRooms:output_type -> raftchat.admin.v1.ListRoomsResponse
+	21, // 67: raftchat.admin.v1.AdminService.ListMembers:output_type -> raftchat.admin.v1.ListMembersResponse
+	23, // 68: raftchat.admin.v1.AdminService.SetRole:output_type -> raftchat.admin.v1.SetRoleResponse
+	25, // 69: raftchat.admin.v1.AdminService.SetRecordKeeping:output_type -> raftchat.admin.v1.SetRecordKeepingResponse
+	27, // 70: raftchat.admin.v1.AdminService.DeleteRoom:output_type -> raftchat.admin.v1.DeleteRoomResponse
+	30, // 71: raftchat.admin.v1.AdminService.PreviewChange:output_type -> raftchat.admin.v1.PreviewChangeResponse
+	32, // 72: raftchat.admin.v1.AdminService.DeleteMessages:output_type -> raftchat.admin.v1.DeleteMessagesResponse
+	34, // 73: raftchat.admin.v1.AdminService.ListReports:output_type -> raftchat.admin.v1.ListReportsResponse
+	36, // 74: raftchat.admin.v1.AdminService.ResolveReport:output_type -> raftchat.admin.v1.ResolveReportResponse
+	38, // 75: raftchat.admin.v1.AdminService.GetSettings:output_type -> raftchat.admin.v1.GetSettingsResponse
+	40, // 76: raftchat.admin.v1.AdminService.UpdateSettings:output_type -> raftchat.admin.v1.UpdateSettingsResponse
+	42, // 77: raftchat.admin.v1.AdminService.ListSinks:output_type -> raftchat.admin.v1.ListSinksResponse
+	59, // [59:78] is the sub-list for method output_type
+	40, // [40:59] is the sub-list for method input_type
+	40, // [40:40] is the sub-list for extension type_name
+	40, // [40:40] is the sub-list for extension extendee
+	0,  // [0:40] is the sub-list for field type_name
 }
 
 func init() { file_raftchat_admin_v1_admin_proto_init() }
@@ -2819,14 +3141,19 @@ func file_raftchat_admin_v1_admin_proto_init() {
 	file_raftchat_admin_v1_admin_proto_msgTypes[0].OneofWrappers = []any{}
 	file_raftchat_admin_v1_admin_proto_msgTypes[10].OneofWrappers = []any{}
 	file_raftchat_admin_v1_admin_proto_msgTypes[24].OneofWrappers = []any{}
-	file_raftchat_admin_v1_admin_proto_msgTypes[36].OneofWrappers = []any{}
+	file_raftchat_admin_v1_admin_proto_msgTypes[29].OneofWrappers = []any{
+		(*PreviewChangeRequest_SetRole)(nil),
+		(*PreviewChangeRequest_SetRecordKeeping)(nil),
+		(*PreviewChangeRequest_DeleteRoom)(nil),
+	}
+	file_raftchat_admin_v1_admin_proto_msgTypes[39].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_raftchat_admin_v1_admin_proto_rawDesc), len(file_raftchat_admin_v1_admin_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   40,
+			NumMessages:   43,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -31,6 +31,7 @@ const (
 	AdminService_SetRole_FullMethodName             = "/raftchat.admin.v1.AdminService/SetRole"
 	AdminService_SetRecordKeeping_FullMethodName    = "/raftchat.admin.v1.AdminService/SetRecordKeeping"
 	AdminService_DeleteRoom_FullMethodName          = "/raftchat.admin.v1.AdminService/DeleteRoom"
+	AdminService_PreviewChange_FullMethodName       = "/raftchat.admin.v1.AdminService/PreviewChange"
 	AdminService_DeleteMessages_FullMethodName      = "/raftchat.admin.v1.AdminService/DeleteMessages"
 	AdminService_ListReports_FullMethodName         = "/raftchat.admin.v1.AdminService/ListReports"
 	AdminService_ResolveReport_FullMethodName       = "/raftchat.admin.v1.AdminService/ResolveReport"
@@ -236,6 +237,12 @@ type AdminServiceClient interface {
 	//
 	// Retry: safe.
 	DeleteRoom(ctx context.Context, in *DeleteRoomRequest, opts ...grpc.CallOption) (*DeleteRoomResponse, error)
+	// PreviewChange says what a request would do now, and changes nothing; see
+	// raftchat.v1.RoomService.PreviewChange. A user of the application who has no
+	// account yet gets one, as with SetRole.
+	//
+	// Reasons: those of the request.
+	PreviewChange(ctx context.Context, in *PreviewChangeRequest, opts ...grpc.CallOption) (*PreviewChangeResponse, error)
 	// DeleteMessages deletes messages of any room or thread for everybody. Copies
 	// in reports remain.
 	//
@@ -398,6 +405,16 @@ func (c *adminServiceClient) DeleteRoom(ctx context.Context, in *DeleteRoomReque
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(DeleteRoomResponse)
 	err := c.cc.Invoke(ctx, AdminService_DeleteRoom_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *adminServiceClient) PreviewChange(ctx context.Context, in *PreviewChangeRequest, opts ...grpc.CallOption) (*PreviewChangeResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(PreviewChangeResponse)
+	err := c.cc.Invoke(ctx, AdminService_PreviewChange_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -661,6 +678,12 @@ type AdminServiceServer interface {
 	//
 	// Retry: safe.
 	DeleteRoom(context.Context, *DeleteRoomRequest) (*DeleteRoomResponse, error)
+	// PreviewChange says what a request would do now, and changes nothing; see
+	// raftchat.v1.RoomService.PreviewChange. A user of the application who has no
+	// account yet gets one, as with SetRole.
+	//
+	// Reasons: those of the request.
+	PreviewChange(context.Context, *PreviewChangeRequest) (*PreviewChangeResponse, error)
 	// DeleteMessages deletes messages of any room or thread for everybody. Copies
 	// in reports remain.
 	//
@@ -744,6 +767,9 @@ func (UnimplementedAdminServiceServer) SetRecordKeeping(context.Context, *SetRec
 }
 func (UnimplementedAdminServiceServer) DeleteRoom(context.Context, *DeleteRoomRequest) (*DeleteRoomResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method DeleteRoom not implemented")
+}
+func (UnimplementedAdminServiceServer) PreviewChange(context.Context, *PreviewChangeRequest) (*PreviewChangeResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method PreviewChange not implemented")
 }
 func (UnimplementedAdminServiceServer) DeleteMessages(context.Context, *DeleteMessagesRequest) (*DeleteMessagesResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method DeleteMessages not implemented")
@@ -1000,6 +1026,24 @@ func _AdminService_DeleteRoom_Handler(srv interface{}, ctx context.Context, dec 
 	return interceptor(ctx, in, info, handler)
 }
 
+func _AdminService_PreviewChange_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(PreviewChangeRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AdminServiceServer).PreviewChange(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: AdminService_PreviewChange_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AdminServiceServer).PreviewChange(ctx, req.(*PreviewChangeRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _AdminService_DeleteMessages_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(DeleteMessagesRequest)
 	if err := dec(in); err != nil {
@@ -1162,6 +1206,10 @@ var AdminService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "DeleteRoom",
 			Handler:    _AdminService_DeleteRoom_Handler,
+		},
+		{
+			MethodName: "PreviewChange",
+			Handler:    _AdminService_PreviewChange_Handler,
 		},
 		{
 			MethodName: "DeleteMessages",

@@ -82,6 +82,67 @@ func (PresenceState) EnumDescriptor() ([]byte, []int) {
 	return file_raftchat_v1_account_proto_rawDescGZIP(), []int{0}
 }
 
+// OperationOutcome says what has become of the calls with an operation ID.
+type OperationOutcome int32
+
+const (
+	OperationOutcome_OPERATION_OUTCOME_UNSPECIFIED OperationOutcome = 0
+	// No call has taken effect so far, but one still can.
+	OperationOutcome_OPERATION_OUTCOME_OPEN OperationOutcome = 1
+	// A call has taken effect.
+	OperationOutcome_OPERATION_OUTCOME_DONE OperationOutcome = 2
+	// No call has taken effect, and none will.
+	OperationOutcome_OPERATION_OUTCOME_CANCELED OperationOutcome = 3
+	// The ID is more than 24 hours old, and the cluster no longer knows its outcome.
+	// No further call will take effect.
+	OperationOutcome_OPERATION_OUTCOME_FORGOTTEN OperationOutcome = 4
+)
+
+// Enum value maps for OperationOutcome.
+var (
+	OperationOutcome_name = map[int32]string{
+		0: "OPERATION_OUTCOME_UNSPECIFIED",
+		1: "OPERATION_OUTCOME_OPEN",
+		2: "OPERATION_OUTCOME_DONE",
+		3: "OPERATION_OUTCOME_CANCELED",
+		4: "OPERATION_OUTCOME_FORGOTTEN",
+	}
+	OperationOutcome_value = map[string]int32{
+		"OPERATION_OUTCOME_UNSPECIFIED": 0,
+		"OPERATION_OUTCOME_OPEN":        1,
+		"OPERATION_OUTCOME_DONE":        2,
+		"OPERATION_OUTCOME_CANCELED":    3,
+		"OPERATION_OUTCOME_FORGOTTEN":   4,
+	}
+)
+
+func (x OperationOutcome) Enum() *OperationOutcome {
+	p := new(OperationOutcome)
+	*p = x
+	return p
+}
+
+func (x OperationOutcome) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (OperationOutcome) Descriptor() protoreflect.EnumDescriptor {
+	return file_raftchat_v1_account_proto_enumTypes[1].Descriptor()
+}
+
+func (OperationOutcome) Type() protoreflect.EnumType {
+	return &file_raftchat_v1_account_proto_enumTypes[1]
+}
+
+func (x OperationOutcome) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use OperationOutcome.Descriptor instead.
+func (OperationOutcome) EnumDescriptor() ([]byte, []int) {
+	return file_raftchat_v1_account_proto_rawDescGZIP(), []int{1}
+}
+
 // Account is the information about a user that the caller may see.
 //
 // Strangers see neither data nor login_time, nor the Presence of the user. A
@@ -2484,6 +2545,202 @@ func (x *Presence) GetLastActivityTime() *timestamppb.Timestamp {
 	return nil
 }
 
+type GetOperationRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The operation_id of the earlier call.
+	Id            string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GetOperationRequest) Reset() {
+	*x = GetOperationRequest{}
+	mi := &file_raftchat_v1_account_proto_msgTypes[39]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GetOperationRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GetOperationRequest) ProtoMessage() {}
+
+func (x *GetOperationRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_raftchat_v1_account_proto_msgTypes[39]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GetOperationRequest.ProtoReflect.Descriptor instead.
+func (*GetOperationRequest) Descriptor() ([]byte, []int) {
+	return file_raftchat_v1_account_proto_rawDescGZIP(), []int{39}
+}
+
+func (x *GetOperationRequest) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+type GetOperationResponse struct {
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Outcome OperationOutcome       `protobuf:"varint,1,opt,name=outcome,proto3,enum=raftchat.v1.OperationOutcome" json:"outcome,omitempty"`
+	// Set if a Send is DONE.
+	Receipt       *Receipt `protobuf:"bytes,2,opt,name=receipt,proto3" json:"receipt,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GetOperationResponse) Reset() {
+	*x = GetOperationResponse{}
+	mi := &file_raftchat_v1_account_proto_msgTypes[40]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GetOperationResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GetOperationResponse) ProtoMessage() {}
+
+func (x *GetOperationResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_raftchat_v1_account_proto_msgTypes[40]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GetOperationResponse.ProtoReflect.Descriptor instead.
+func (*GetOperationResponse) Descriptor() ([]byte, []int) {
+	return file_raftchat_v1_account_proto_rawDescGZIP(), []int{40}
+}
+
+func (x *GetOperationResponse) GetOutcome() OperationOutcome {
+	if x != nil {
+		return x.Outcome
+	}
+	return OperationOutcome_OPERATION_OUTCOME_UNSPECIFIED
+}
+
+func (x *GetOperationResponse) GetReceipt() *Receipt {
+	if x != nil {
+		return x.Receipt
+	}
+	return nil
+}
+
+type CancelOperationRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The operation_id of the earlier call.
+	Id            string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CancelOperationRequest) Reset() {
+	*x = CancelOperationRequest{}
+	mi := &file_raftchat_v1_account_proto_msgTypes[41]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CancelOperationRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CancelOperationRequest) ProtoMessage() {}
+
+func (x *CancelOperationRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_raftchat_v1_account_proto_msgTypes[41]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CancelOperationRequest.ProtoReflect.Descriptor instead.
+func (*CancelOperationRequest) Descriptor() ([]byte, []int) {
+	return file_raftchat_v1_account_proto_rawDescGZIP(), []int{41}
+}
+
+func (x *CancelOperationRequest) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+type CancelOperationResponse struct {
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Outcome OperationOutcome       `protobuf:"varint,1,opt,name=outcome,proto3,enum=raftchat.v1.OperationOutcome" json:"outcome,omitempty"`
+	// Set if a Send is DONE.
+	Receipt       *Receipt `protobuf:"bytes,2,opt,name=receipt,proto3" json:"receipt,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CancelOperationResponse) Reset() {
+	*x = CancelOperationResponse{}
+	mi := &file_raftchat_v1_account_proto_msgTypes[42]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CancelOperationResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CancelOperationResponse) ProtoMessage() {}
+
+func (x *CancelOperationResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_raftchat_v1_account_proto_msgTypes[42]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CancelOperationResponse.ProtoReflect.Descriptor instead.
+func (*CancelOperationResponse) Descriptor() ([]byte, []int) {
+	return file_raftchat_v1_account_proto_rawDescGZIP(), []int{42}
+}
+
+func (x *CancelOperationResponse) GetOutcome() OperationOutcome {
+	if x != nil {
+		return x.Outcome
+	}
+	return OperationOutcome_OPERATION_OUTCOME_UNSPECIFIED
+}
+
+func (x *CancelOperationResponse) GetReceipt() *Receipt {
+	if x != nil {
+		return x.Receipt
+	}
+	return nil
+}
+
 var File_raftchat_v1_account_proto protoreflect.FileDescriptor
 
 const file_raftchat_v1_account_proto_rawDesc = "" +
@@ -2647,12 +2904,28 @@ const file_raftchat_v1_account_proto_rawDesc = "" +
 	"\bPresence\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x120\n" +
 	"\x05state\x18\x02 \x01(\x0e2\x1a.raftchat.v1.PresenceStateR\x05state\x12H\n" +
-	"\x12last_activity_time\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\x10lastActivityTime*\x7f\n" +
+	"\x12last_activity_time\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\x10lastActivityTime\"%\n" +
+	"\x13GetOperationRequest\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\"\x7f\n" +
+	"\x14GetOperationResponse\x127\n" +
+	"\aoutcome\x18\x01 \x01(\x0e2\x1d.raftchat.v1.OperationOutcomeR\aoutcome\x12.\n" +
+	"\areceipt\x18\x02 \x01(\v2\x14.raftchat.v1.ReceiptR\areceipt\"(\n" +
+	"\x16CancelOperationRequest\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\"\x82\x01\n" +
+	"\x17CancelOperationResponse\x127\n" +
+	"\aoutcome\x18\x01 \x01(\x0e2\x1d.raftchat.v1.OperationOutcomeR\aoutcome\x12.\n" +
+	"\areceipt\x18\x02 \x01(\v2\x14.raftchat.v1.ReceiptR\areceipt*\x7f\n" +
 	"\rPresenceState\x12\x1e\n" +
 	"\x1aPRESENCE_STATE_UNSPECIFIED\x10\x00\x12\x1a\n" +
 	"\x16PRESENCE_STATE_OFFLINE\x10\x01\x12\x17\n" +
 	"\x13PRESENCE_STATE_AWAY\x10\x02\x12\x19\n" +
-	"\x15PRESENCE_STATE_ONLINE\x10\x032\xdf\v\n" +
+	"\x15PRESENCE_STATE_ONLINE\x10\x03*\xae\x01\n" +
+	"\x10OperationOutcome\x12!\n" +
+	"\x1dOPERATION_OUTCOME_UNSPECIFIED\x10\x00\x12\x1a\n" +
+	"\x16OPERATION_OUTCOME_OPEN\x10\x01\x12\x1a\n" +
+	"\x16OPERATION_OUTCOME_DONE\x10\x02\x12\x1e\n" +
+	"\x1aOPERATION_OUTCOME_CANCELED\x10\x03\x12\x1f\n" +
+	"\x1bOPERATION_OUTCOME_FORGOTTEN\x10\x042\xa0\r\n" +
 	"\x0eAccountService\x12N\n" +
 	"\bRegister\x12\x1c.raftchat.v1.RegisterRequest\x1a\x1d.raftchat.v1.RegisterResponse\"\x05\x88\xe1\xfd\x06\x03\x12E\n" +
 	"\x05Login\x12\x19.raftchat.v1.LoginRequest\x1a\x1a.raftchat.v1.LoginResponse\"\x05\x88\xe1\xfd\x06\x03\x12W\n" +
@@ -2669,7 +2942,9 @@ const file_raftchat_v1_account_proto_rawDesc = "" +
 	"\fBlockAccount\x12 .raftchat.v1.BlockAccountRequest\x1a!.raftchat.v1.BlockAccountResponse\"\x05\x88\xe1\xfd\x06\x03\x12o\n" +
 	"\x13ListBlockedAccounts\x12'.raftchat.v1.ListBlockedAccountsRequest\x1a(.raftchat.v1.ListBlockedAccountsResponse\"\x05\x88\xe1\xfd\x06\x01\x12Z\n" +
 	"\fListSessions\x12 .raftchat.v1.ListSessionsRequest\x1a!.raftchat.v1.ListSessionsResponse\"\x05\x88\xe1\xfd\x06\x01\x12]\n" +
-	"\rUpdateSession\x12!.raftchat.v1.UpdateSessionRequest\x1a\".raftchat.v1.UpdateSessionResponse\"\x05\x88\xe1\xfd\x06\x03B$Z\"example.com/chat/rpc/chatpb;chatpbb\x06proto3"
+	"\rUpdateSession\x12!.raftchat.v1.UpdateSessionRequest\x1a\".raftchat.v1.UpdateSessionResponse\"\x05\x88\xe1\xfd\x06\x03\x12Z\n" +
+	"\fGetOperation\x12 .raftchat.v1.GetOperationRequest\x1a!.raftchat.v1.GetOperationResponse\"\x05\x88\xe1\xfd\x06\x01\x12c\n" +
+	"\x0fCancelOperation\x12#.raftchat.v1.CancelOperationRequest\x1a$.raftchat.v1.CancelOperationResponse\"\x05\x88\xe1\xfd\x06\x03B$Z\"example.com/chat/rpc/chatpb;chatpbb\x06proto3"
 
 var (
 	file_raftchat_v1_account_proto_rawDescOnce sync.Once
@@ -2683,123 +2958,137 @@ func file_raftchat_v1_account_proto_rawDescGZIP() []byte {
 	return file_raftchat_v1_account_proto_rawDescData
 }
 
-var file_raftchat_v1_account_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_raftchat_v1_account_proto_msgTypes = make([]protoimpl.MessageInfo, 39)
+var file_raftchat_v1_account_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
+var file_raftchat_v1_account_proto_msgTypes = make([]protoimpl.MessageInfo, 43)
 var file_raftchat_v1_account_proto_goTypes = []any{
 	(PresenceState)(0),                  // 0: raftchat.v1.PresenceState
-	(*Account)(nil),                     // 1: raftchat.v1.Account
-	(*Privacy)(nil),                     // 2: raftchat.v1.Privacy
-	(*Session)(nil),                     // 3: raftchat.v1.Session
-	(*RegisterRequest)(nil),             // 4: raftchat.v1.RegisterRequest
-	(*RegisterResponse)(nil),            // 5: raftchat.v1.RegisterResponse
-	(*LoginRequest)(nil),                // 6: raftchat.v1.LoginRequest
-	(*LoginResponse)(nil),               // 7: raftchat.v1.LoginResponse
-	(*CreateGuestRequest)(nil),          // 8: raftchat.v1.CreateGuestRequest
-	(*CreateGuestResponse)(nil),         // 9: raftchat.v1.CreateGuestResponse
-	(*LogoutRequest)(nil),               // 10: raftchat.v1.LogoutRequest
-	(*LogoutResponse)(nil),              // 11: raftchat.v1.LogoutResponse
-	(*ChangePasswordRequest)(nil),       // 12: raftchat.v1.ChangePasswordRequest
-	(*ChangePasswordResponse)(nil),      // 13: raftchat.v1.ChangePasswordResponse
-	(*DeleteAccountRequest)(nil),        // 14: raftchat.v1.DeleteAccountRequest
-	(*DeleteAccountResponse)(nil),       // 15: raftchat.v1.DeleteAccountResponse
-	(*ExportAccountRequest)(nil),        // 16: raftchat.v1.ExportAccountRequest
-	(*ExportAccountResponse)(nil),       // 17: raftchat.v1.ExportAccountResponse
-	(*ExportRecord)(nil),                // 18: raftchat.v1.ExportRecord
-	(*ExportedReactions)(nil),           // 19: raftchat.v1.ExportedReactions
-	(*ExportedReport)(nil),              // 20: raftchat.v1.ExportedReport
-	(*ListAccountsRequest)(nil),         // 21: raftchat.v1.ListAccountsRequest
-	(*ListAccountsResponse)(nil),        // 22: raftchat.v1.ListAccountsResponse
-	(*GetOwnAccountRequest)(nil),        // 23: raftchat.v1.GetOwnAccountRequest
-	(*GetOwnAccountResponse)(nil),       // 24: raftchat.v1.GetOwnAccountResponse
-	(*BatchGetAccountsRequest)(nil),     // 25: raftchat.v1.BatchGetAccountsRequest
-	(*BatchGetAccountsResponse)(nil),    // 26: raftchat.v1.BatchGetAccountsResponse
-	(*UpdateAccountRequest)(nil),        // 27: raftchat.v1.UpdateAccountRequest
-	(*UpdateAccountResponse)(nil),       // 28: raftchat.v1.UpdateAccountResponse
-	(*BlockAccountRequest)(nil),         // 29: raftchat.v1.BlockAccountRequest
-	(*BlockAccountResponse)(nil),        // 30: raftchat.v1.BlockAccountResponse
-	(*ListBlockedAccountsRequest)(nil),  // 31: raftchat.v1.ListBlockedAccountsRequest
-	(*ListBlockedAccountsResponse)(nil), // 32: raftchat.v1.ListBlockedAccountsResponse
-	(*ListSessionsRequest)(nil),         // 33: raftchat.v1.ListSessionsRequest
-	(*ListSessionsResponse)(nil),        // 34: raftchat.v1.ListSessionsResponse
-	(*UpdateSessionRequest)(nil),        // 35: raftchat.v1.UpdateSessionRequest
-	(*UpdateSessionResponse)(nil),       // 36: raftchat.v1.UpdateSessionResponse
-	(*BatchGetPresencesRequest)(nil),    // 37: raftchat.v1.BatchGetPresencesRequest
-	(*BatchGetPresencesResponse)(nil),   // 38: raftchat.v1.BatchGetPresencesResponse
-	(*Presence)(nil),                    // 39: raftchat.v1.Presence
-	(*timestamppb.Timestamp)(nil),       // 40: google.protobuf.Timestamp
-	(AccountKind)(0),                    // 41: raftchat.v1.AccountKind
-	(*Room)(nil),                        // 42: raftchat.v1.Room
-	(*Message)(nil),                     // 43: raftchat.v1.Message
-	(*MessageId)(nil),                   // 44: raftchat.v1.MessageId
+	(OperationOutcome)(0),               // 1: raftchat.v1.OperationOutcome
+	(*Account)(nil),                     // 2: raftchat.v1.Account
+	(*Privacy)(nil),                     // 3: raftchat.v1.Privacy
+	(*Session)(nil),                     // 4: raftchat.v1.Session
+	(*RegisterRequest)(nil),             // 5: raftchat.v1.RegisterRequest
+	(*RegisterResponse)(nil),            // 6: raftchat.v1.RegisterResponse
+	(*LoginRequest)(nil),                // 7: raftchat.v1.LoginRequest
+	(*LoginResponse)(nil),               // 8: raftchat.v1.LoginResponse
+	(*CreateGuestRequest)(nil),          // 9: raftchat.v1.CreateGuestRequest
+	(*CreateGuestResponse)(nil),         // 10: raftchat.v1.CreateGuestResponse
+	(*LogoutRequest)(nil),               // 11: raftchat.v1.LogoutRequest
+	(*LogoutResponse)(nil),              // 12: raftchat.v1.LogoutResponse
+	(*ChangePasswordRequest)(nil),       // 13: raftchat.v1.ChangePasswordRequest
+	(*ChangePasswordResponse)(nil),      // 14: raftchat.v1.ChangePasswordResponse
+	(*DeleteAccountRequest)(nil),        // 15: raftchat.v1.DeleteAccountRequest
+	(*DeleteAccountResponse)(nil),       // 16: raftchat.v1.DeleteAccountResponse
+	(*ExportAccountRequest)(nil),        // 17: raftchat.v1.ExportAccountRequest
+	(*ExportAccountResponse)(nil),       // 18: raftchat.v1.ExportAccountResponse
+	(*ExportRecord)(nil),                // 19: raftchat.v1.ExportRecord
+	(*ExportedReactions)(nil),           // 20: raftchat.v1.ExportedReactions
+	(*ExportedReport)(nil),              // 21: raftchat.v1.ExportedReport
+	(*ListAccountsRequest)(nil),         // 22: raftchat.v1.ListAccountsRequest
+	(*ListAccountsResponse)(nil),        // 23: raftchat.v1.ListAccountsResponse
+	(*GetOwnAccountRequest)(nil),        // 24: raftchat.v1.GetOwnAccountRequest
+	(*GetOwnAccountResponse)(nil),       // 25: raftchat.v1.GetOwnAccountResponse
+	(*BatchGetAccountsRequest)(nil),     // 26: raftchat.v1.BatchGetAccountsRequest
+	(*BatchGetAccountsResponse)(nil),    // 27: raftchat.v1.BatchGetAccountsResponse
+	(*UpdateAccountRequest)(nil),        // 28: raftchat.v1.UpdateAccountRequest
+	(*UpdateAccountResponse)(nil),       // 29: raftchat.v1.UpdateAccountResponse
+	(*BlockAccountRequest)(nil),         // 30: raftchat.v1.BlockAccountRequest
+	(*BlockAccountResponse)(nil),        // 31: raftchat.v1.BlockAccountResponse
+	(*ListBlockedAccountsRequest)(nil),  // 32: raftchat.v1.ListBlockedAccountsRequest
+	(*ListBlockedAccountsResponse)(nil), // 33: raftchat.v1.ListBlockedAccountsResponse
+	(*ListSessionsRequest)(nil),         // 34: raftchat.v1.ListSessionsRequest
+	(*ListSessionsResponse)(nil),        // 35: raftchat.v1.ListSessionsResponse
+	(*UpdateSessionRequest)(nil),        // 36: raftchat.v1.UpdateSessionRequest
+	(*UpdateSessionResponse)(nil),       // 37: raftchat.v1.UpdateSessionResponse
+	(*BatchGetPresencesRequest)(nil),    // 38: raftchat.v1.BatchGetPresencesRequest
+	(*BatchGetPresencesResponse)(nil),   // 39: raftchat.v1.BatchGetPresencesResponse
+	(*Presence)(nil),                    // 40: raftchat.v1.Presence
+	(*GetOperationRequest)(nil),         // 41: raftchat.v1.GetOperationRequest
+	(*GetOperationResponse)(nil),        // 42: raftchat.v1.GetOperationResponse
+	(*CancelOperationRequest)(nil),      // 43: raftchat.v1.CancelOperationRequest
+	(*CancelOperationResponse)(nil),     // 44: raftchat.v1.CancelOperationResponse
+	(*timestamppb.Timestamp)(nil),       // 45: google.protobuf.Timestamp
+	(AccountKind)(0),                    // 46: raftchat.v1.AccountKind
+	(*Room)(nil),                        // 47: raftchat.v1.Room
+	(*Message)(nil),                     // 48: raftchat.v1.Message
+	(*MessageId)(nil),                   // 49: raftchat.v1.MessageId
+	(*Receipt)(nil),                     // 50: raftchat.v1.Receipt
 }
 var file_raftchat_v1_account_proto_depIdxs = []int32{
-	40, // 0: raftchat.v1.Account.create_time:type_name -> google.protobuf.Timestamp
-	40, // 1: raftchat.v1.Account.login_time:type_name -> google.protobuf.Timestamp
-	2,  // 2: raftchat.v1.Account.privacy:type_name -> raftchat.v1.Privacy
-	41, // 3: raftchat.v1.Account.kind:type_name -> raftchat.v1.AccountKind
-	40, // 4: raftchat.v1.Session.create_time:type_name -> google.protobuf.Timestamp
-	1,  // 5: raftchat.v1.RegisterResponse.account:type_name -> raftchat.v1.Account
-	1,  // 6: raftchat.v1.LoginResponse.account:type_name -> raftchat.v1.Account
-	40, // 7: raftchat.v1.LoginResponse.server_time:type_name -> google.protobuf.Timestamp
-	1,  // 8: raftchat.v1.CreateGuestResponse.account:type_name -> raftchat.v1.Account
-	40, // 9: raftchat.v1.CreateGuestResponse.server_time:type_name -> google.protobuf.Timestamp
-	18, // 10: raftchat.v1.ExportAccountResponse.records:type_name -> raftchat.v1.ExportRecord
-	1,  // 11: raftchat.v1.ExportRecord.account:type_name -> raftchat.v1.Account
-	3,  // 12: raftchat.v1.ExportRecord.session:type_name -> raftchat.v1.Session
-	42, // 13: raftchat.v1.ExportRecord.room:type_name -> raftchat.v1.Room
-	43, // 14: raftchat.v1.ExportRecord.message:type_name -> raftchat.v1.Message
-	19, // 15: raftchat.v1.ExportRecord.reactions:type_name -> raftchat.v1.ExportedReactions
-	44, // 16: raftchat.v1.ExportRecord.saved_message:type_name -> raftchat.v1.MessageId
-	44, // 17: raftchat.v1.ExportRecord.hidden_message:type_name -> raftchat.v1.MessageId
-	20, // 18: raftchat.v1.ExportRecord.report:type_name -> raftchat.v1.ExportedReport
-	44, // 19: raftchat.v1.ExportedReactions.message_id:type_name -> raftchat.v1.MessageId
-	44, // 20: raftchat.v1.ExportedReport.message_id:type_name -> raftchat.v1.MessageId
-	40, // 21: raftchat.v1.ExportedReport.create_time:type_name -> google.protobuf.Timestamp
-	1,  // 22: raftchat.v1.ListAccountsResponse.accounts:type_name -> raftchat.v1.Account
-	1,  // 23: raftchat.v1.GetOwnAccountResponse.account:type_name -> raftchat.v1.Account
-	1,  // 24: raftchat.v1.BatchGetAccountsResponse.accounts:type_name -> raftchat.v1.Account
-	1,  // 25: raftchat.v1.UpdateAccountResponse.account:type_name -> raftchat.v1.Account
-	3,  // 26: raftchat.v1.ListSessionsResponse.sessions:type_name -> raftchat.v1.Session
-	39, // 27: raftchat.v1.BatchGetPresencesResponse.presences:type_name -> raftchat.v1.Presence
+	45, // 0: raftchat.v1.Account.create_time:type_name -> google.protobuf.Timestamp
+	45, // 1: raftchat.v1.Account.login_time:type_name -> google.protobuf.Timestamp
+	3,  // 2: raftchat.v1.Account.privacy:type_name -> raftchat.v1.Privacy
+	46, // 3: raftchat.v1.Account.kind:type_name -> raftchat.v1.AccountKind
+	45, // 4: raftchat.v1.Session.create_time:type_name -> google.protobuf.Timestamp
+	2,  // 5: raftchat.v1.RegisterResponse.account:type_name -> raftchat.v1.Account
+	2,  // 6: raftchat.v1.LoginResponse.account:type_name -> raftchat.v1.Account
+	45, // 7: raftchat.v1.LoginResponse.server_time:type_name -> google.protobuf.Timestamp
+	2,  // 8: raftchat.v1.CreateGuestResponse.account:type_name -> raftchat.v1.Account
+	45, // 9: raftchat.v1.CreateGuestResponse.server_time:type_name -> google.protobuf.Timestamp
+	19, // 10: raftchat.v1.ExportAccountResponse.records:type_name -> raftchat.v1.ExportRecord
+	2,  // 11: raftchat.v1.ExportRecord.account:type_name -> raftchat.v1.Account
+	4,  // 12: raftchat.v1.ExportRecord.session:type_name -> raftchat.v1.Session
+	47, // 13: raftchat.v1.ExportRecord.room:type_name -> raftchat.v1.Room
+	48, // 14: raftchat.v1.ExportRecord.message:type_name -> raftchat.v1.Message
+	20, // 15: raftchat.v1.ExportRecord.reactions:type_name -> raftchat.v1.ExportedReactions
+	49, // 16: raftchat.v1.ExportRecord.saved_message:type_name -> raftchat.v1.MessageId
+	49, // 17: raftchat.v1.ExportRecord.hidden_message:type_name -> raftchat.v1.MessageId
+	21, // 18: raftchat.v1.ExportRecord.report:type_name -> raftchat.v1.ExportedReport
+	49, // 19: raftchat.v1.ExportedReactions.message_id:type_name -> raftchat.v1.MessageId
+	49, // 20: raftchat.v1.ExportedReport.message_id:type_name -> raftchat.v1.MessageId
+	45, // 21: raftchat.v1.ExportedReport.create_time:type_name -> google.protobuf.Timestamp
+	2,  // 22: raftchat.v1.ListAccountsResponse.accounts:type_name -> raftchat.v1.Account
+	2,  // 23: raftchat.v1.GetOwnAccountResponse.account:type_name -> raftchat.v1.Account
+	2,  // 24: raftchat.v1.BatchGetAccountsResponse.accounts:type_name -> raftchat.v1.Account
+	2,  // 25: raftchat.v1.UpdateAccountResponse.account:type_name -> raftchat.v1.Account
+	4,  // 26: raftchat.v1.ListSessionsResponse.sessions:type_name -> raftchat.v1.Session
+	40, // 27: raftchat.v1.BatchGetPresencesResponse.presences:type_name -> raftchat.v1.Presence
 	0,  // 28: raftchat.v1.Presence.state:type_name -> raftchat.v1.PresenceState
-	40, // 29: raftchat.v1.Presence.last_activity_time:type_name -> google.protobuf.Timestamp
-	4,  // 30: raftchat.v1.AccountService.Register:input_type -> raftchat.v1.RegisterRequest
-	6,  // 31: raftchat.v1.AccountService.Login:input_type -> raftchat.v1.LoginRequest
-	8,  // 32: raftchat.v1.AccountService.CreateGuest:input_type -> raftchat.v1.CreateGuestRequest
-	10, // 33: raftchat.v1.AccountService.Logout:input_type -> raftchat.v1.LogoutRequest
-	12, // 34: raftchat.v1.AccountService.ChangePassword:input_type -> raftchat.v1.ChangePasswordRequest
-	14, // 35: raftchat.v1.AccountService.DeleteAccount:input_type -> raftchat.v1.DeleteAccountRequest
-	16, // 36: raftchat.v1.AccountService.ExportAccount:input_type -> raftchat.v1.ExportAccountRequest
-	21, // 37: raftchat.v1.AccountService.ListAccounts:input_type -> raftchat.v1.ListAccountsRequest
-	23, // 38: raftchat.v1.AccountService.GetOwnAccount:input_type -> raftchat.v1.GetOwnAccountRequest
-	25, // 39: raftchat.v1.AccountService.BatchGetAccounts:input_type -> raftchat.v1.BatchGetAccountsRequest
-	37, // 40: raftchat.v1.AccountService.BatchGetPresences:input_type -> raftchat.v1.BatchGetPresencesRequest
-	27, // 41: raftchat.v1.AccountService.UpdateAccount:input_type -> raftchat.v1.UpdateAccountRequest
-	29, // 42: raftchat.v1.AccountService.BlockAccount:input_type -> raftchat.v1.BlockAccountRequest
-	31, // 43: raftchat.v1.AccountService.ListBlockedAccounts:input_type -> raftchat.v1.ListBlockedAccountsRequest
-	33, // 44: raftchat.v1.AccountService.ListSessions:input_type -> raftchat.v1.ListSessionsRequest
-	35, // 45: raftchat.v1.AccountService.UpdateSession:input_type -> raftchat.v1.UpdateSessionRequest
-	5,  // 46: raftchat.v1.AccountService.Register:output_type -> raftchat.v1.RegisterResponse
-	7,  // 47: raftchat.v1.AccountService.Login:output_type -> raftchat.v1.LoginResponse
-	9,  // 48: raftchat.v1.AccountService.CreateGuest:output_type -> raftchat.v1.CreateGuestResponse
-	11, // 49: raftchat.v1.AccountService.Logout:output_type -> raftchat.v1.LogoutResponse
-	13, // 50: raftchat.v1.AccountService.ChangePassword:output_type -> raftchat.v1.ChangePasswordResponse
-	15, // 51: raftchat.v1.AccountService.DeleteAccount:output_type -> raftchat.v1.DeleteAccountResponse
-	17, // 52: raftchat.v1.AccountService.ExportAccount:output_type -> raftchat.v1.ExportAccountResponse
-	22, // 53: raftchat.v1.AccountService.ListAccounts:output_type -> raftchat.v1.ListAccountsResponse
-	24, // 54: raftchat.v1.AccountService.GetOwnAccount:output_type -> raftchat.v1.GetOwnAccountResponse
-	26, // 55: raftchat.v1.AccountService.BatchGetAccounts:output_type -> raftchat.v1.BatchGetAccountsResponse
-	38, // 56: raftchat.v1.AccountService.BatchGetPresences:output_type -> raftchat.v1.BatchGetPresencesResponse
-	28, // 57: raftchat.v1.AccountService.UpdateAccount:output_type -> raftchat.v1.UpdateAccountResponse
-	30, // 58: raftchat.v1.AccountService.BlockAccount:output_type -> raftchat.v1.BlockAccountResponse
-	32, // 59: raftchat.v1.AccountService.ListBlockedAccounts:output_type -> raftchat.v1.ListBlockedAccountsResponse
-	34, // 60: raftchat.v1.AccountService.ListSessions:output_type -> raftchat.v1.ListSessionsResponse
-	36, // 61: raftchat.v1.AccountService.UpdateSession:output_type -> raftchat.v1.UpdateSessionResponse
-	46, // [46:62] is the sub-list for method output_type
-	30, // [30:46] is the sub-list for method input_type
-	30, // [30:30] is the sub-list for extension type_name
-	30, // [30:30] is the sub-list for extension extendee
-	0,  // [0:30] is the sub-list for field type_name
+	45, // 29: raftchat.v1.Presence.last_activity_time:type_name -> google.protobuf.Timestamp
+	1,  // 30: raftchat.v1.GetOperationResponse.outcome:type_name -> raftchat.v1.OperationOutcome
+	50, // 31: raftchat.v1.GetOperationResponse.receipt:type_name -> raftchat.v1.Receipt
+	1,  // 32: raftchat.v1.CancelOperationResponse.outcome:type_name -> raftchat.v1.OperationOutcome
+	50, // 33: raftchat.v1.CancelOperationResponse.receipt:type_name -> raftchat.v1.Receipt
+	5,  // 34: raftchat.v1.AccountService.Register:input_type -> raftchat.v1.RegisterRequest
+	7,  // 35: raftchat.v1.AccountService.Login:input_type -> raftchat.v1.LoginRequest
+	9,  // 36: raftchat.v1.AccountService.CreateGuest:input_type -> raftchat.v1.CreateGuestRequest
+	11, // 37: raftchat.v1.AccountService.Logout:input_type -> raftchat.v1.LogoutRequest
+	13, // 38: raftchat.v1.AccountService.ChangePassword:input_type -> raftchat.v1.ChangePasswordRequest
+	15, // 39: raftchat.v1.AccountService.DeleteAccount:input_type -> raftchat.v1.DeleteAccountRequest
+	17, // 40: raftchat.v1.AccountService.ExportAccount:input_type -> raftchat.v1.ExportAccountRequest
+	22, // 41: raftchat.v1.AccountService.ListAccounts:input_type -> raftchat.v1.ListAccountsRequest
+	24, // 42: raftchat.v1.AccountService.GetOwnAccount:input_type -> raftchat.v1.GetOwnAccountRequest
+	26, // 43: raftchat.v1.AccountService.BatchGetAccounts:input_type -> raftchat.v1.BatchGetAccountsRequest
+	38, // 44: raftchat.v1.AccountService.BatchGetPresences:input_type -> raftchat.v1.BatchGetPresencesRequest
+	28, // 45: raftchat.v1.AccountService.UpdateAccount:input_type -> raftchat.v1.UpdateAccountRequest
+	30, // 46: raftchat.v1.AccountService.BlockAccount:input_type -> raftchat.v1.BlockAccountRequest
+	32, // 47: raftchat.v1.AccountService.ListBlockedAccounts:input_type -> raftchat.v1.ListBlockedAccountsRequest
+	34, // 48: raftchat.v1.AccountService.ListSessions:input_type -> raftchat.v1.ListSessionsRequest
+	36, // 49: raftchat.v1.AccountService.UpdateSession:input_type -> raftchat.v1.UpdateSessionRequest
+	41, // 50: raftchat.v1.AccountService.GetOperation:input_type -> raftchat.v1.GetOperationRequest
+	43, // 51: raftchat.v1.AccountService.CancelOperation:input_type -> raftchat.v1.CancelOperationRequest
+	6,  // 52: raftchat.v1.AccountService.Register:output_type -> raftchat.v1.RegisterResponse
+	8,  // 53: raftchat.v1.AccountService.Login:output_type -> raftchat.v1.LoginResponse
+	10, // 54: raftchat.v1.AccountService.CreateGuest:output_type -> raftchat.v1.CreateGuestResponse
+	12, // 55: raftchat.v1.AccountService.Logout:output_type -> raftchat.v1.LogoutResponse
+	14, // 56: raftchat.v1.AccountService.ChangePassword:output_type -> raftchat.v1.ChangePasswordResponse
+	16, // 57: raftchat.v1.AccountService.DeleteAccount:output_type -> raftchat.v1.DeleteAccountResponse
+	18, // 58: raftchat.v1.AccountService.ExportAccount:output_type -> raftchat.v1.ExportAccountResponse
+	23, // 59: raftchat.v1.AccountService.ListAccounts:output_type -> raftchat.v1.ListAccountsResponse
+	25, // 60: raftchat.v1.AccountService.GetOwnAccount:output_type -> raftchat.v1.GetOwnAccountResponse
+	27, // 61: raftchat.v1.AccountService.BatchGetAccounts:output_type -> raftchat.v1.BatchGetAccountsResponse
+	39, // 62: raftchat.v1.AccountService.BatchGetPresences:output_type -> raftchat.v1.BatchGetPresencesResponse
+	29, // 63: raftchat.v1.AccountService.UpdateAccount:output_type -> raftchat.v1.UpdateAccountResponse
+	31, // 64: raftchat.v1.AccountService.BlockAccount:output_type -> raftchat.v1.BlockAccountResponse
+	33, // 65: raftchat.v1.AccountService.ListBlockedAccounts:output_type -> raftchat.v1.ListBlockedAccountsResponse
+	35, // 66: raftchat.v1.AccountService.ListSessions:output_type -> raftchat.v1.ListSessionsResponse
+	37, // 67: raftchat.v1.AccountService.UpdateSession:output_type -> raftchat.v1.UpdateSessionResponse
+	42, // 68: raftchat.v1.AccountService.GetOperation:output_type -> raftchat.v1.GetOperationResponse
+	44, // 69: raftchat.v1.AccountService.CancelOperation:output_type -> raftchat.v1.CancelOperationResponse
+	52, // [52:70] is the sub-list for method output_type
+	34, // [34:52] is the sub-list for method input_type
+	34, // [34:34] is the sub-list for extension type_name
+	34, // [34:34] is the sub-list for extension extendee
+	0,  // [0:34] is the sub-list for field type_name
 }
 
 func init() { file_raftchat_v1_account_proto_init() }
@@ -2830,8 +3119,8 @@ func file_raftchat_v1_account_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_raftchat_v1_account_proto_rawDesc), len(file_raftchat_v1_account_proto_rawDesc)),
-			NumEnums:      1,
-			NumMessages:   39,
+			NumEnums:      2,
+			NumMessages:   43,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -35,6 +35,8 @@ const (
 	AccountService_ListBlockedAccounts_FullMethodName = "/raftchat.v1.AccountService/ListBlockedAccounts"
 	AccountService_ListSessions_FullMethodName        = "/raftchat.v1.AccountService/ListSessions"
 	AccountService_UpdateSession_FullMethodName       = "/raftchat.v1.AccountService/UpdateSession"
+	AccountService_GetOperation_FullMethodName        = "/raftchat.v1.AccountService/GetOperation"
+	AccountService_CancelOperation_FullMethodName     = "/raftchat.v1.AccountService/CancelOperation"
 )
 
 // AccountServiceClient is the client API for AccountService service.
@@ -405,6 +407,19 @@ type AccountServiceClient interface {
 	//
 	// Retry: safe.
 	UpdateSession(ctx context.Context, in *UpdateSessionRequest, opts ...grpc.CallOption) (*UpdateSessionResponse, error)
+	// GetOperation says what has become of an earlier call of the caller, for
+	// example after its response was lost. It reads the newest state.
+	//
+	// Callers: users. The application is not asked.
+	GetOperation(ctx context.Context, in *GetOperationRequest, opts ...grpc.CallOption) (*GetOperationResponse, error)
+	// CancelOperation uses up an operation ID, unless its call has taken effect. So
+	// the outcome is final, and never OPEN. A request that is still on its way then
+	// fails with OPERATION_MISMATCH.
+	//
+	// Callers: users. The application is not asked.
+	//
+	// Retry: safe.
+	CancelOperation(ctx context.Context, in *CancelOperationRequest, opts ...grpc.CallOption) (*CancelOperationResponse, error)
 }
 
 type accountServiceClient struct {
@@ -569,6 +584,26 @@ func (c *accountServiceClient) UpdateSession(ctx context.Context, in *UpdateSess
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(UpdateSessionResponse)
 	err := c.cc.Invoke(ctx, AccountService_UpdateSession_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *accountServiceClient) GetOperation(ctx context.Context, in *GetOperationRequest, opts ...grpc.CallOption) (*GetOperationResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(GetOperationResponse)
+	err := c.cc.Invoke(ctx, AccountService_GetOperation_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *accountServiceClient) CancelOperation(ctx context.Context, in *CancelOperationRequest, opts ...grpc.CallOption) (*CancelOperationResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(CancelOperationResponse)
+	err := c.cc.Invoke(ctx, AccountService_CancelOperation_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -943,6 +978,19 @@ type AccountServiceServer interface {
 	//
 	// Retry: safe.
 	UpdateSession(context.Context, *UpdateSessionRequest) (*UpdateSessionResponse, error)
+	// GetOperation says what has become of an earlier call of the caller, for
+	// example after its response was lost. It reads the newest state.
+	//
+	// Callers: users. The application is not asked.
+	GetOperation(context.Context, *GetOperationRequest) (*GetOperationResponse, error)
+	// CancelOperation uses up an operation ID, unless its call has taken effect. So
+	// the outcome is final, and never OPEN. A request that is still on its way then
+	// fails with OPERATION_MISMATCH.
+	//
+	// Callers: users. The application is not asked.
+	//
+	// Retry: safe.
+	CancelOperation(context.Context, *CancelOperationRequest) (*CancelOperationResponse, error)
 	mustEmbedUnimplementedAccountServiceServer()
 }
 
@@ -1000,6 +1048,12 @@ func (UnimplementedAccountServiceServer) ListSessions(context.Context, *ListSess
 }
 func (UnimplementedAccountServiceServer) UpdateSession(context.Context, *UpdateSessionRequest) (*UpdateSessionResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method UpdateSession not implemented")
+}
+func (UnimplementedAccountServiceServer) GetOperation(context.Context, *GetOperationRequest) (*GetOperationResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method GetOperation not implemented")
+}
+func (UnimplementedAccountServiceServer) CancelOperation(context.Context, *CancelOperationRequest) (*CancelOperationResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method CancelOperation not implemented")
 }
 func (UnimplementedAccountServiceServer) mustEmbedUnimplementedAccountServiceServer() {}
 func (UnimplementedAccountServiceServer) testEmbeddedByValue()                        {}
@@ -1310,6 +1364,42 @@ func _AccountService_UpdateSession_Handler(srv interface{}, ctx context.Context,
 	return interceptor(ctx, in, info, handler)
 }
 
+func _AccountService_GetOperation_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(GetOperationRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AccountServiceServer).GetOperation(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: AccountService_GetOperation_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AccountServiceServer).GetOperation(ctx, req.(*GetOperationRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _AccountService_CancelOperation_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(CancelOperationRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AccountServiceServer).CancelOperation(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: AccountService_CancelOperation_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AccountServiceServer).CancelOperation(ctx, req.(*CancelOperationRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // AccountService_ServiceDesc is the grpc.ServiceDesc for AccountService service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -1380,6 +1470,14 @@ var AccountService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "UpdateSession",
 			Handler:    _AccountService_UpdateSession_Handler,
+		},
+		{
+			MethodName: "GetOperation",
+			Handler:    _AccountService_GetOperation_Handler,
+		},
+		{
+			MethodName: "CancelOperation",
+			Handler:    _AccountService_CancelOperation_Handler,
 		},
 	},
 	Streams:  []grpc.StreamDesc{},

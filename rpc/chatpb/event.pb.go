@@ -592,7 +592,7 @@ type Signal_ReadMarker struct {
 	// one of its threads that the caller follows. The signal is omitted if one
 	// of the two users hides read markers or blocks the other user, and if the
 	// room hides its audience from the caller. A new message moves the marker
-	// of its sender without a signal.
+	// of its sender without a signal, unless it has Message.keeps_read_marker.
 	// RoomService.ListMembers returns the current markers, for example after a
 	// resumption. The signal waits up to half a second for other markers.
 	ReadMarker *ReadMarker `protobuf:"bytes,3,opt,name=read_marker,json=readMarker,proto3,oneof"`

@@ -262,6 +262,9 @@ type Message struct {
 	// The current profiles of the first 8 mentioned users, without pictures. Not
 	// set in exports, reports and the events of sinks.
 	MentionProfiles []*Profile `protobuf:"bytes,22,rep,name=mention_profiles,json=mentionProfiles,proto3" json:"mention_profiles,omitempty"`
+	// Whether the message does not show that its sender has read the earlier ones;
+	// see SendRequest.seen_seq. It never counts as unread for its sender.
+	KeepsReadMarker bool `protobuf:"varint,60,opt,name=keeps_read_marker,json=keepsReadMarker,proto3" json:"keeps_read_marker,omitempty"`
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -483,6 +486,13 @@ func (x *Message) GetMentionProfiles() []*Profile {
 		return x.MentionProfiles
 	}
 	return nil
+}
+
+func (x *Message) GetKeepsReadMarker() bool {
+	if x != nil {
+		return x.KeepsReadMarker
+	}
+	return false
 }
 
 // MessageId identifies a message.
@@ -955,7 +965,12 @@ type SendRequest struct {
 	Stream bool `protobuf:"varint,46,opt,name=stream,proto3" json:"stream,omitempty"`
 	// See Message.choices. At most 10 labels of 1 to 80 bytes, after the cleaning
 	// that AccountService describes. Callers who can set stream can set them.
-	Choices       []string `protobuf:"bytes,47,rep,name=choices,proto3" json:"choices,omitempty"`
+	Choices []string `protobuf:"bytes,47,rep,name=choices,proto3" json:"choices,omitempty"`
+	// The last message of the target that the sender has seen, or 0 for none. The
+	// read marker of the sender then moves only that far, so messages that have
+	// arrived meanwhile stay unread. Without the field, and below feature level 4,
+	// the marker moves to the new message. A retry may have another value.
+	SeenSeq       *uint64 `protobuf:"varint,60,opt,name=seen_seq,json=seenSeq,proto3,oneof" json:"seen_seq,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1072,6 +1087,13 @@ func (x *SendRequest) GetChoices() []string {
 		return x.Choices
 	}
 	return nil
+}
+
+func (x *SendRequest) GetSeenSeq() uint64 {
+	if x != nil && x.SeenSeq != nil {
+		return *x.SeenSeq
+	}
+	return 0
 }
 
 type SendResponse struct {
@@ -3228,7 +3250,7 @@ var File_raftchat_v1_message_proto protoreflect.FileDescriptor
 
 const file_raftchat_v1_message_proto_rawDesc = "" +
 	"\n" +
-	"\x19raftchat/v1/message.proto\x12\vraftchat.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x18raftchat/v1/method.proto\x1a\x19raftchat/v1/profile.proto\"\xba\b\n" +
+	"\x19raftchat/v1/message.proto\x12\vraftchat.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x18raftchat/v1/method.proto\x1a\x19raftchat/v1/profile.proto\"\xe6\b\n" +
 	"\aMessage\x12\x17\n" +
 	"\aroom_id\x18\x01 \x01(\tR\x06roomId\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x16\n" +
@@ -3260,7 +3282,8 @@ const file_raftchat_v1_message_proto_rawDesc = "" +
 	"\achoices\x180 \x03(\tR\achoices\x12\x1c\n" +
 	"\trequester\x181 \x01(\tR\trequester\x12;\n" +
 	"\x0esender_profile\x18\x15 \x01(\v2\x14.raftchat.v1.ProfileR\rsenderProfile\x12?\n" +
-	"\x10mention_profiles\x18\x16 \x03(\v2\x14.raftchat.v1.ProfileR\x0fmentionProfiles\"6\n" +
+	"\x10mention_profiles\x18\x16 \x03(\v2\x14.raftchat.v1.ProfileR\x0fmentionProfiles\x12*\n" +
+	"\x11keeps_read_marker\x18< \x01(\bR\x0fkeepsReadMarker\"6\n" +
 	"\tMessageId\x12\x17\n" +
 	"\aroom_id\x18\x01 \x01(\tR\x06roomId\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\"\xef\x01\n" +
@@ -3289,7 +3312,7 @@ const file_raftchat_v1_message_proto_rawDesc = "" +
 	"\vthread_root\x18\x03 \x01(\v2\x16.raftchat.v1.MessageIdH\x00R\n" +
 	"threadRoot\x12\x1b\n" +
 	"\broom_key\x18- \x01(\tH\x00R\aroomKeyB\x04\n" +
-	"\x02to\"\x82\x03\n" +
+	"\x02to\"\xaf\x03\n" +
 	"\vSendRequest\x12!\n" +
 	"\foperation_id\x18\x01 \x01(\tR\voperationId\x12+\n" +
 	"\x06target\x18\x02 \x01(\v2\x13.raftchat.v1.TargetR\x06target\x12\x12\n" +
@@ -3302,7 +3325,9 @@ const file_raftchat_v1_message_proto_rawDesc = "" +
 	"\x04data\x18\t \x01(\tR\x04data\x12\x12\n" +
 	"\x04type\x18- \x01(\tR\x04type\x12\x16\n" +
 	"\x06stream\x18. \x01(\bR\x06stream\x12\x18\n" +
-	"\achoices\x18/ \x03(\tR\achoices\">\n" +
+	"\achoices\x18/ \x03(\tR\achoices\x12\x1e\n" +
+	"\bseen_seq\x18< \x01(\x04H\x00R\aseenSeq\x88\x01\x01B\v\n" +
+	"\t_seen_seq\">\n" +
 	"\fSendResponse\x12.\n" +
 	"\areceipt\x18\x01 \x01(\v2\x14.raftchat.v1.ReceiptR\areceipt\"\xe0\x01\n" +
 	"\x14AppendMessageRequest\x12\x17\n" +
@@ -3628,6 +3653,7 @@ func file_raftchat_v1_message_proto_init() {
 		(*Target_ThreadRoot)(nil),
 		(*Target_RoomKey)(nil),
 	}
+	file_raftchat_v1_message_proto_msgTypes[6].OneofWrappers = []any{}
 	file_raftchat_v1_message_proto_msgTypes[21].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{

@@ -267,8 +267,8 @@ type Room struct {
 	// have no gaps.
 	LastSeq uint64 `protobuf:"varint,7,opt,name=last_seq,json=lastSeq,proto3" json:"last_seq,omitempty"`
 	// The read marker of the caller. Messages up to this sequence number count as
-	// read. Joining the room or sending a message moves the marker to the last
-	// message. Joining also moves the markers in the threads of the room.
+	// read. Joining the room moves the marker to the last message, also in the
+	// threads of the room. So does sending a message; see SendRequest.seen_seq.
 	ReadSeq uint64 `protobuf:"varint,8,opt,name=read_seq,json=readSeq,proto3" json:"read_seq,omitempty"`
 	// The number of unread messages. It stops at 100, so show "99+" then.
 	//
@@ -345,7 +345,10 @@ type Room struct {
 	KeepsVersions bool `protobuf:"varint,55,opt,name=keeps_versions,json=keepsVersions,proto3" json:"keeps_versions,omitempty"`
 	// See raftchat.admin.v1.AdminService.SetRecordKeeping. Only set for operators
 	// and the application.
-	LegalHold     bool `protobuf:"varint,56,opt,name=legal_hold,json=legalHold,proto3" json:"legal_hold,omitempty"`
+	LegalHold bool `protobuf:"varint,56,opt,name=legal_hold,json=legalHold,proto3" json:"legal_hold,omitempty"`
+	// Whether the room keeps no versions any more, but still has some. Only set in
+	// the lists of operators.
+	HasVersions   bool `protobuf:"varint,60,opt,name=has_versions,json=hasVersions,proto3" json:"has_versions,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -583,6 +586,13 @@ func (x *Room) GetLegalHold() bool {
 	return false
 }
 
+func (x *Room) GetHasVersions() bool {
+	if x != nil {
+		return x.HasVersions
+	}
+	return false
+}
+
 // NotificationSettings determine which messages of a room notify one user. They
 // do not change the unread counts. A thread has settings of its own. But while
 // its room is muted, by mute_end_time or by the level NONE, so is the thread.
@@ -813,6 +823,341 @@ func (x *Rules) GetGuestsAllowed() bool {
 	return false
 }
 
+// Expectation keeps a request from acting on a state that its user has not seen.
+// For example, "revoke the invitation" expects the role INVITED, and so cannot
+// remove a user who has joined meanwhile.
+//
+// A request that does not meet its expectation has no effect, and fails with
+// CHANGED_ELSEWHERE (ABORTED). A request without one acts on any state. Below
+// feature level 4, the node checks just before the change, and not atomically.
+type Expectation struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The present role of the user whom the request names, or of the caller for
+	// LeaveRoom. UNSPECIFIED accepts each role.
+	Role MemberRole `protobuf:"varint,1,opt,name=role,proto3,enum=raftchat.v1.MemberRole" json:"role,omitempty"`
+	// The present Room.keeps_versions and Room.legal_hold. A field that is not set
+	// accepts both values. Only operators and the application can expect a hold.
+	KeepsVersions *bool `protobuf:"varint,2,opt,name=keeps_versions,json=keepsVersions,proto3,oneof" json:"keeps_versions,omitempty"`
+	LegalHold     *bool `protobuf:"varint,3,opt,name=legal_hold,json=legalHold,proto3,oneof" json:"legal_hold,omitempty"`
+	// The request may have these consequences, or fewer. Without the field, it may
+	// have none.
+	Consequences  *Consequences `protobuf:"bytes,4,opt,name=consequences,proto3" json:"consequences,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Expectation) Reset() {
+	*x = Expectation{}
+	mi := &file_raftchat_v1_room_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Expectation) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Expectation) ProtoMessage() {}
+
+func (x *Expectation) ProtoReflect() protoreflect.Message {
+	mi := &file_raftchat_v1_room_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Expectation.ProtoReflect.Descriptor instead.
+func (*Expectation) Descriptor() ([]byte, []int) {
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *Expectation) GetRole() MemberRole {
+	if x != nil {
+		return x.Role
+	}
+	return MemberRole_MEMBER_ROLE_UNSPECIFIED
+}
+
+func (x *Expectation) GetKeepsVersions() bool {
+	if x != nil && x.KeepsVersions != nil {
+		return *x.KeepsVersions
+	}
+	return false
+}
+
+func (x *Expectation) GetLegalHold() bool {
+	if x != nil && x.LegalHold != nil {
+		return *x.LegalHold
+	}
+	return false
+}
+
+func (x *Expectation) GetConsequences() *Consequences {
+	if x != nil {
+		return x.Consequences
+	}
+	return nil
+}
+
+// Consequences are the effects of a request that its caller cannot undo.
+type Consequences struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The room is deleted with its messages, for example with its last member.
+	DeletesRoom bool `protobuf:"varint,1,opt,name=deletes_room,json=deletesRoom,proto3" json:"deletes_room,omitempty"`
+	// The deleted room keeps a record; see Room.keeps_versions.
+	DeletesRecord bool `protobuf:"varint,2,opt,name=deletes_record,json=deletesRecord,proto3" json:"deletes_record,omitempty"`
+	// The name of the next owner. It is empty if the room is left without an owner,
+	// and not set if the owner stays.
+	NewOwner *string `protobuf:"bytes,3,opt,name=new_owner,json=newOwner,proto3,oneof" json:"new_owner,omitempty"`
+	// The number of invitations that end because their inviters lose the right to
+	// invite. The count examines at most 1,000 invitations.
+	EndedInvitations uint32 `protobuf:"varint,4,opt,name=ended_invitations,json=endedInvitations,proto3" json:"ended_invitations,omitempty"`
+	// If it is set, the room has messages above this age, which now expire.
+	Retention     *durationpb.Duration `protobuf:"bytes,5,opt,name=retention,proto3" json:"retention,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Consequences) Reset() {
+	*x = Consequences{}
+	mi := &file_raftchat_v1_room_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Consequences) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Consequences) ProtoMessage() {}
+
+func (x *Consequences) ProtoReflect() protoreflect.Message {
+	mi := &file_raftchat_v1_room_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Consequences.ProtoReflect.Descriptor instead.
+func (*Consequences) Descriptor() ([]byte, []int) {
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *Consequences) GetDeletesRoom() bool {
+	if x != nil {
+		return x.DeletesRoom
+	}
+	return false
+}
+
+func (x *Consequences) GetDeletesRecord() bool {
+	if x != nil {
+		return x.DeletesRecord
+	}
+	return false
+}
+
+func (x *Consequences) GetNewOwner() string {
+	if x != nil && x.NewOwner != nil {
+		return *x.NewOwner
+	}
+	return ""
+}
+
+func (x *Consequences) GetEndedInvitations() uint32 {
+	if x != nil {
+		return x.EndedInvitations
+	}
+	return 0
+}
+
+func (x *Consequences) GetRetention() *durationpb.Duration {
+	if x != nil {
+		return x.Retention
+	}
+	return nil
+}
+
+type PreviewChangeRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The request, which needs no operation_id.
+	//
+	// Types that are valid to be assigned to Change:
+	//
+	//	*PreviewChangeRequest_LeaveRoom
+	//	*PreviewChangeRequest_SetRole
+	//	*PreviewChangeRequest_UpdateRoom
+	//	*PreviewChangeRequest_DeleteRoom
+	Change        isPreviewChangeRequest_Change `protobuf_oneof:"change"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PreviewChangeRequest) Reset() {
+	*x = PreviewChangeRequest{}
+	mi := &file_raftchat_v1_room_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PreviewChangeRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PreviewChangeRequest) ProtoMessage() {}
+
+func (x *PreviewChangeRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_raftchat_v1_room_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PreviewChangeRequest.ProtoReflect.Descriptor instead.
+func (*PreviewChangeRequest) Descriptor() ([]byte, []int) {
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *PreviewChangeRequest) GetChange() isPreviewChangeRequest_Change {
+	if x != nil {
+		return x.Change
+	}
+	return nil
+}
+
+func (x *PreviewChangeRequest) GetLeaveRoom() *LeaveRoomRequest {
+	if x != nil {
+		if x, ok := x.Change.(*PreviewChangeRequest_LeaveRoom); ok {
+			return x.LeaveRoom
+		}
+	}
+	return nil
+}
+
+func (x *PreviewChangeRequest) GetSetRole() *SetRoleRequest {
+	if x != nil {
+		if x, ok := x.Change.(*PreviewChangeRequest_SetRole); ok {
+			return x.SetRole
+		}
+	}
+	return nil
+}
+
+func (x *PreviewChangeRequest) GetUpdateRoom() *UpdateRoomRequest {
+	if x != nil {
+		if x, ok := x.Change.(*PreviewChangeRequest_UpdateRoom); ok {
+			return x.UpdateRoom
+		}
+	}
+	return nil
+}
+
+func (x *PreviewChangeRequest) GetDeleteRoom() *DeleteRoomRequest {
+	if x != nil {
+		if x, ok := x.Change.(*PreviewChangeRequest_DeleteRoom); ok {
+			return x.DeleteRoom
+		}
+	}
+	return nil
+}
+
+type isPreviewChangeRequest_Change interface {
+	isPreviewChangeRequest_Change()
+}
+
+type PreviewChangeRequest_LeaveRoom struct {
+	LeaveRoom *LeaveRoomRequest `protobuf:"bytes,1,opt,name=leave_room,json=leaveRoom,proto3,oneof"`
+}
+
+type PreviewChangeRequest_SetRole struct {
+	SetRole *SetRoleRequest `protobuf:"bytes,2,opt,name=set_role,json=setRole,proto3,oneof"`
+}
+
+type PreviewChangeRequest_UpdateRoom struct {
+	UpdateRoom *UpdateRoomRequest `protobuf:"bytes,3,opt,name=update_room,json=updateRoom,proto3,oneof"`
+}
+
+type PreviewChangeRequest_DeleteRoom struct {
+	DeleteRoom *DeleteRoomRequest `protobuf:"bytes,4,opt,name=delete_room,json=deleteRoom,proto3,oneof"`
+}
+
+func (*PreviewChangeRequest_LeaveRoom) isPreviewChangeRequest_Change() {}
+
+func (*PreviewChangeRequest_SetRole) isPreviewChangeRequest_Change() {}
+
+func (*PreviewChangeRequest_UpdateRoom) isPreviewChangeRequest_Change() {}
+
+func (*PreviewChangeRequest_DeleteRoom) isPreviewChangeRequest_Change() {}
+
+type PreviewChangeResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The present state and the consequences. Pass it unchanged in the request.
+	Expected *Expectation `protobuf:"bytes,1,opt,name=expected,proto3" json:"expected,omitempty"`
+	// Up to five of the users whose invitations end.
+	InvitedUsers  []string `protobuf:"bytes,2,rep,name=invited_users,json=invitedUsers,proto3" json:"invited_users,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PreviewChangeResponse) Reset() {
+	*x = PreviewChangeResponse{}
+	mi := &file_raftchat_v1_room_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PreviewChangeResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PreviewChangeResponse) ProtoMessage() {}
+
+func (x *PreviewChangeResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_raftchat_v1_room_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PreviewChangeResponse.ProtoReflect.Descriptor instead.
+func (*PreviewChangeResponse) Descriptor() ([]byte, []int) {
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *PreviewChangeResponse) GetExpected() *Expectation {
+	if x != nil {
+		return x.Expected
+	}
+	return nil
+}
+
+func (x *PreviewChangeResponse) GetInvitedUsers() []string {
+	if x != nil {
+		return x.InvitedUsers
+	}
+	return nil
+}
+
 type OpenDirectRoomRequest struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
 	OperationId string                 `protobuf:"bytes,1,opt,name=operation_id,json=operationId,proto3" json:"operation_id,omitempty"`
@@ -824,7 +1169,7 @@ type OpenDirectRoomRequest struct {
 
 func (x *OpenDirectRoomRequest) Reset() {
 	*x = OpenDirectRoomRequest{}
-	mi := &file_raftchat_v1_room_proto_msgTypes[3]
+	mi := &file_raftchat_v1_room_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -836,7 +1181,7 @@ func (x *OpenDirectRoomRequest) String() string {
 func (*OpenDirectRoomRequest) ProtoMessage() {}
 
 func (x *OpenDirectRoomRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_v1_room_proto_msgTypes[3]
+	mi := &file_raftchat_v1_room_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -849,7 +1194,7 @@ func (x *OpenDirectRoomRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenDirectRoomRequest.ProtoReflect.Descriptor instead.
 func (*OpenDirectRoomRequest) Descriptor() ([]byte, []int) {
-	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{3}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *OpenDirectRoomRequest) GetOperationId() string {
@@ -876,7 +1221,7 @@ type OpenDirectRoomResponse struct {
 
 func (x *OpenDirectRoomResponse) Reset() {
 	*x = OpenDirectRoomResponse{}
-	mi := &file_raftchat_v1_room_proto_msgTypes[4]
+	mi := &file_raftchat_v1_room_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -888,7 +1233,7 @@ func (x *OpenDirectRoomResponse) String() string {
 func (*OpenDirectRoomResponse) ProtoMessage() {}
 
 func (x *OpenDirectRoomResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_v1_room_proto_msgTypes[4]
+	mi := &file_raftchat_v1_room_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -901,7 +1246,7 @@ func (x *OpenDirectRoomResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenDirectRoomResponse.ProtoReflect.Descriptor instead.
 func (*OpenDirectRoomResponse) Descriptor() ([]byte, []int) {
-	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{4}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *OpenDirectRoomResponse) GetRoom() *Room {
@@ -936,7 +1281,7 @@ type CreateRoomRequest struct {
 
 func (x *CreateRoomRequest) Reset() {
 	*x = CreateRoomRequest{}
-	mi := &file_raftchat_v1_room_proto_msgTypes[5]
+	mi := &file_raftchat_v1_room_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -948,7 +1293,7 @@ func (x *CreateRoomRequest) String() string {
 func (*CreateRoomRequest) ProtoMessage() {}
 
 func (x *CreateRoomRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_v1_room_proto_msgTypes[5]
+	mi := &file_raftchat_v1_room_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -961,7 +1306,7 @@ func (x *CreateRoomRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateRoomRequest.ProtoReflect.Descriptor instead.
 func (*CreateRoomRequest) Descriptor() ([]byte, []int) {
-	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{5}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *CreateRoomRequest) GetOperationId() string {
@@ -1030,7 +1375,7 @@ type CreateRoomResponse struct {
 
 func (x *CreateRoomResponse) Reset() {
 	*x = CreateRoomResponse{}
-	mi := &file_raftchat_v1_room_proto_msgTypes[6]
+	mi := &file_raftchat_v1_room_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1042,7 +1387,7 @@ func (x *CreateRoomResponse) String() string {
 func (*CreateRoomResponse) ProtoMessage() {}
 
 func (x *CreateRoomResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_v1_room_proto_msgTypes[6]
+	mi := &file_raftchat_v1_room_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1055,7 +1400,7 @@ func (x *CreateRoomResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateRoomResponse.ProtoReflect.Descriptor instead.
 func (*CreateRoomResponse) Descriptor() ([]byte, []int) {
-	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{6}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *CreateRoomResponse) GetRoom() *Room {
@@ -1077,7 +1422,7 @@ type GetRoomRequest struct {
 
 func (x *GetRoomRequest) Reset() {
 	*x = GetRoomRequest{}
-	mi := &file_raftchat_v1_room_proto_msgTypes[7]
+	mi := &file_raftchat_v1_room_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1089,7 +1434,7 @@ func (x *GetRoomRequest) String() string {
 func (*GetRoomRequest) ProtoMessage() {}
 
 func (x *GetRoomRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_v1_room_proto_msgTypes[7]
+	mi := &file_raftchat_v1_room_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1102,7 +1447,7 @@ func (x *GetRoomRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetRoomRequest.ProtoReflect.Descriptor instead.
 func (*GetRoomRequest) Descriptor() ([]byte, []int) {
-	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{7}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *GetRoomRequest) GetRoomId() string {
@@ -1129,7 +1474,7 @@ type GetRoomResponse struct {
 
 func (x *GetRoomResponse) Reset() {
 	*x = GetRoomResponse{}
-	mi := &file_raftchat_v1_room_proto_msgTypes[8]
+	mi := &file_raftchat_v1_room_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1141,7 +1486,7 @@ func (x *GetRoomResponse) String() string {
 func (*GetRoomResponse) ProtoMessage() {}
 
 func (x *GetRoomResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_v1_room_proto_msgTypes[8]
+	mi := &file_raftchat_v1_room_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1154,7 +1499,7 @@ func (x *GetRoomResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetRoomResponse.ProtoReflect.Descriptor instead.
 func (*GetRoomResponse) Descriptor() ([]byte, []int) {
-	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{8}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *GetRoomResponse) GetRoom() *Room {
@@ -1186,14 +1531,16 @@ type UpdateRoomRequest struct {
 	DisplayName *string `protobuf:"bytes,8,opt,name=display_name,json=displayName,proto3,oneof" json:"display_name,omitempty"`
 	// The rules to change, such as "slow_mode". It works like
 	// UpdateNotificationSettingsRequest.update_mask.
-	RulesMask     *fieldmaskpb.FieldMask `protobuf:"bytes,9,opt,name=rules_mask,json=rulesMask,proto3" json:"rules_mask,omitempty"`
+	RulesMask *fieldmaskpb.FieldMask `protobuf:"bytes,9,opt,name=rules_mask,json=rulesMask,proto3" json:"rules_mask,omitempty"`
+	// What the caller has seen, and accepts.
+	Expected      *Expectation `protobuf:"bytes,60,opt,name=expected,proto3" json:"expected,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *UpdateRoomRequest) Reset() {
 	*x = UpdateRoomRequest{}
-	mi := &file_raftchat_v1_room_proto_msgTypes[9]
+	mi := &file_raftchat_v1_room_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1205,7 +1552,7 @@ func (x *UpdateRoomRequest) String() string {
 func (*UpdateRoomRequest) ProtoMessage() {}
 
 func (x *UpdateRoomRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_v1_room_proto_msgTypes[9]
+	mi := &file_raftchat_v1_room_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1218,7 +1565,7 @@ func (x *UpdateRoomRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateRoomRequest.ProtoReflect.Descriptor instead.
 func (*UpdateRoomRequest) Descriptor() ([]byte, []int) {
-	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{9}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *UpdateRoomRequest) GetOperationId() string {
@@ -1284,6 +1631,13 @@ func (x *UpdateRoomRequest) GetRulesMask() *fieldmaskpb.FieldMask {
 	return nil
 }
 
+func (x *UpdateRoomRequest) GetExpected() *Expectation {
+	if x != nil {
+		return x.Expected
+	}
+	return nil
+}
+
 type UpdateRoomResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The room after the call.
@@ -1294,7 +1648,7 @@ type UpdateRoomResponse struct {
 
 func (x *UpdateRoomResponse) Reset() {
 	*x = UpdateRoomResponse{}
-	mi := &file_raftchat_v1_room_proto_msgTypes[10]
+	mi := &file_raftchat_v1_room_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1306,7 +1660,7 @@ func (x *UpdateRoomResponse) String() string {
 func (*UpdateRoomResponse) ProtoMessage() {}
 
 func (x *UpdateRoomResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_v1_room_proto_msgTypes[10]
+	mi := &file_raftchat_v1_room_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1319,7 +1673,7 @@ func (x *UpdateRoomResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateRoomResponse.ProtoReflect.Descriptor instead.
 func (*UpdateRoomResponse) Descriptor() ([]byte, []int) {
-	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{10}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *UpdateRoomResponse) GetRoom() *Room {
@@ -1340,14 +1694,16 @@ type SetRoleRequest struct {
 	// End a ban, and have no effect on a user who is not banned. role must be
 	// NONE. The caller's list of members may be outdated, so a removal never ends
 	// a ban, and the end of a ban never removes a member.
-	EndBan        bool `protobuf:"varint,5,opt,name=end_ban,json=endBan,proto3" json:"end_ban,omitempty"`
+	EndBan bool `protobuf:"varint,5,opt,name=end_ban,json=endBan,proto3" json:"end_ban,omitempty"`
+	// What the caller has seen, and accepts.
+	Expected      *Expectation `protobuf:"bytes,60,opt,name=expected,proto3" json:"expected,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *SetRoleRequest) Reset() {
 	*x = SetRoleRequest{}
-	mi := &file_raftchat_v1_room_proto_msgTypes[11]
+	mi := &file_raftchat_v1_room_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1359,7 +1715,7 @@ func (x *SetRoleRequest) String() string {
 func (*SetRoleRequest) ProtoMessage() {}
 
 func (x *SetRoleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_v1_room_proto_msgTypes[11]
+	mi := &file_raftchat_v1_room_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1372,7 +1728,7 @@ func (x *SetRoleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRoleRequest.ProtoReflect.Descriptor instead.
 func (*SetRoleRequest) Descriptor() ([]byte, []int) {
-	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{11}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *SetRoleRequest) GetOperationId() string {
@@ -1410,6 +1766,13 @@ func (x *SetRoleRequest) GetEndBan() bool {
 	return false
 }
 
+func (x *SetRoleRequest) GetExpected() *Expectation {
+	if x != nil {
+		return x.Expected
+	}
+	return nil
+}
+
 type SetRoleResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -1418,7 +1781,7 @@ type SetRoleResponse struct {
 
 func (x *SetRoleResponse) Reset() {
 	*x = SetRoleResponse{}
-	mi := &file_raftchat_v1_room_proto_msgTypes[12]
+	mi := &file_raftchat_v1_room_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1430,7 +1793,7 @@ func (x *SetRoleResponse) String() string {
 func (*SetRoleResponse) ProtoMessage() {}
 
 func (x *SetRoleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_v1_room_proto_msgTypes[12]
+	mi := &file_raftchat_v1_room_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1443,20 +1806,22 @@ func (x *SetRoleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRoleResponse.ProtoReflect.Descriptor instead.
 func (*SetRoleResponse) Descriptor() ([]byte, []int) {
-	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{12}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{16}
 }
 
 type DeleteRoomRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	OperationId   string                 `protobuf:"bytes,1,opt,name=operation_id,json=operationId,proto3" json:"operation_id,omitempty"`
-	RoomId        string                 `protobuf:"bytes,2,opt,name=room_id,json=roomId,proto3" json:"room_id,omitempty"`
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	OperationId string                 `protobuf:"bytes,1,opt,name=operation_id,json=operationId,proto3" json:"operation_id,omitempty"`
+	RoomId      string                 `protobuf:"bytes,2,opt,name=room_id,json=roomId,proto3" json:"room_id,omitempty"`
+	// What the caller has seen, and accepts.
+	Expected      *Expectation `protobuf:"bytes,60,opt,name=expected,proto3" json:"expected,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *DeleteRoomRequest) Reset() {
 	*x = DeleteRoomRequest{}
-	mi := &file_raftchat_v1_room_proto_msgTypes[13]
+	mi := &file_raftchat_v1_room_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1468,7 +1833,7 @@ func (x *DeleteRoomRequest) String() string {
 func (*DeleteRoomRequest) ProtoMessage() {}
 
 func (x *DeleteRoomRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_v1_room_proto_msgTypes[13]
+	mi := &file_raftchat_v1_room_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1481,7 +1846,7 @@ func (x *DeleteRoomRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteRoomRequest.ProtoReflect.Descriptor instead.
 func (*DeleteRoomRequest) Descriptor() ([]byte, []int) {
-	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{13}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *DeleteRoomRequest) GetOperationId() string {
@@ -1498,6 +1863,13 @@ func (x *DeleteRoomRequest) GetRoomId() string {
 	return ""
 }
 
+func (x *DeleteRoomRequest) GetExpected() *Expectation {
+	if x != nil {
+		return x.Expected
+	}
+	return nil
+}
+
 type DeleteRoomResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -1506,7 +1878,7 @@ type DeleteRoomResponse struct {
 
 func (x *DeleteRoomResponse) Reset() {
 	*x = DeleteRoomResponse{}
-	mi := &file_raftchat_v1_room_proto_msgTypes[14]
+	mi := &file_raftchat_v1_room_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1518,7 +1890,7 @@ func (x *DeleteRoomResponse) String() string {
 func (*DeleteRoomResponse) ProtoMessage() {}
 
 func (x *DeleteRoomResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_v1_room_proto_msgTypes[14]
+	mi := &file_raftchat_v1_room_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1531,7 +1903,7 @@ func (x *DeleteRoomResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteRoomResponse.ProtoReflect.Descriptor instead.
 func (*DeleteRoomResponse) Descriptor() ([]byte, []int) {
-	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{14}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{18}
 }
 
 type JoinRoomRequest struct {
@@ -1548,7 +1920,7 @@ type JoinRoomRequest struct {
 
 func (x *JoinRoomRequest) Reset() {
 	*x = JoinRoomRequest{}
-	mi := &file_raftchat_v1_room_proto_msgTypes[15]
+	mi := &file_raftchat_v1_room_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1560,7 +1932,7 @@ func (x *JoinRoomRequest) String() string {
 func (*JoinRoomRequest) ProtoMessage() {}
 
 func (x *JoinRoomRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_v1_room_proto_msgTypes[15]
+	mi := &file_raftchat_v1_room_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1573,7 +1945,7 @@ func (x *JoinRoomRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinRoomRequest.ProtoReflect.Descriptor instead.
 func (*JoinRoomRequest) Descriptor() ([]byte, []int) {
-	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{15}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *JoinRoomRequest) GetOperationId() string {
@@ -1635,7 +2007,7 @@ type JoinRoomResponse struct {
 
 func (x *JoinRoomResponse) Reset() {
 	*x = JoinRoomResponse{}
-	mi := &file_raftchat_v1_room_proto_msgTypes[16]
+	mi := &file_raftchat_v1_room_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1647,7 +2019,7 @@ func (x *JoinRoomResponse) String() string {
 func (*JoinRoomResponse) ProtoMessage() {}
 
 func (x *JoinRoomResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_v1_room_proto_msgTypes[16]
+	mi := &file_raftchat_v1_room_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1660,7 +2032,7 @@ func (x *JoinRoomResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinRoomResponse.ProtoReflect.Descriptor instead.
 func (*JoinRoomResponse) Descriptor() ([]byte, []int) {
-	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{16}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *JoinRoomResponse) GetRoom() *Room {
@@ -1671,16 +2043,18 @@ func (x *JoinRoomResponse) GetRoom() *Room {
 }
 
 type LeaveRoomRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	OperationId   string                 `protobuf:"bytes,1,opt,name=operation_id,json=operationId,proto3" json:"operation_id,omitempty"`
-	RoomId        string                 `protobuf:"bytes,2,opt,name=room_id,json=roomId,proto3" json:"room_id,omitempty"`
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	OperationId string                 `protobuf:"bytes,1,opt,name=operation_id,json=operationId,proto3" json:"operation_id,omitempty"`
+	RoomId      string                 `protobuf:"bytes,2,opt,name=room_id,json=roomId,proto3" json:"room_id,omitempty"`
+	// What the caller has seen, and accepts.
+	Expected      *Expectation `protobuf:"bytes,60,opt,name=expected,proto3" json:"expected,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *LeaveRoomRequest) Reset() {
 	*x = LeaveRoomRequest{}
-	mi := &file_raftchat_v1_room_proto_msgTypes[17]
+	mi := &file_raftchat_v1_room_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1692,7 +2066,7 @@ func (x *LeaveRoomRequest) String() string {
 func (*LeaveRoomRequest) ProtoMessage() {}
 
 func (x *LeaveRoomRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_v1_room_proto_msgTypes[17]
+	mi := &file_raftchat_v1_room_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1705,7 +2079,7 @@ func (x *LeaveRoomRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaveRoomRequest.ProtoReflect.Descriptor instead.
 func (*LeaveRoomRequest) Descriptor() ([]byte, []int) {
-	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{17}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *LeaveRoomRequest) GetOperationId() string {
@@ -1722,6 +2096,13 @@ func (x *LeaveRoomRequest) GetRoomId() string {
 	return ""
 }
 
+func (x *LeaveRoomRequest) GetExpected() *Expectation {
+	if x != nil {
+		return x.Expected
+	}
+	return nil
+}
+
 type LeaveRoomResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -1730,7 +2111,7 @@ type LeaveRoomResponse struct {
 
 func (x *LeaveRoomResponse) Reset() {
 	*x = LeaveRoomResponse{}
-	mi := &file_raftchat_v1_room_proto_msgTypes[18]
+	mi := &file_raftchat_v1_room_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1742,7 +2123,7 @@ func (x *LeaveRoomResponse) String() string {
 func (*LeaveRoomResponse) ProtoMessage() {}
 
 func (x *LeaveRoomResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_v1_room_proto_msgTypes[18]
+	mi := &file_raftchat_v1_room_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1755,7 +2136,7 @@ func (x *LeaveRoomResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaveRoomResponse.ProtoReflect.Descriptor instead.
 func (*LeaveRoomResponse) Descriptor() ([]byte, []int) {
-	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{18}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{22}
 }
 
 type ArchiveRoomRequest struct {
@@ -1770,7 +2151,7 @@ type ArchiveRoomRequest struct {
 
 func (x *ArchiveRoomRequest) Reset() {
 	*x = ArchiveRoomRequest{}
-	mi := &file_raftchat_v1_room_proto_msgTypes[19]
+	mi := &file_raftchat_v1_room_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1782,7 +2163,7 @@ func (x *ArchiveRoomRequest) String() string {
 func (*ArchiveRoomRequest) ProtoMessage() {}
 
 func (x *ArchiveRoomRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_v1_room_proto_msgTypes[19]
+	mi := &file_raftchat_v1_room_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1795,7 +2176,7 @@ func (x *ArchiveRoomRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveRoomRequest.ProtoReflect.Descriptor instead.
 func (*ArchiveRoomRequest) Descriptor() ([]byte, []int) {
-	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{19}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *ArchiveRoomRequest) GetOperationId() string {
@@ -1827,7 +2208,7 @@ type ArchiveRoomResponse struct {
 
 func (x *ArchiveRoomResponse) Reset() {
 	*x = ArchiveRoomResponse{}
-	mi := &file_raftchat_v1_room_proto_msgTypes[20]
+	mi := &file_raftchat_v1_room_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1839,7 +2220,7 @@ func (x *ArchiveRoomResponse) String() string {
 func (*ArchiveRoomResponse) ProtoMessage() {}
 
 func (x *ArchiveRoomResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_v1_room_proto_msgTypes[20]
+	mi := &file_raftchat_v1_room_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1852,7 +2233,7 @@ func (x *ArchiveRoomResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveRoomResponse.ProtoReflect.Descriptor instead.
 func (*ArchiveRoomResponse) Descriptor() ([]byte, []int) {
-	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{20}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{24}
 }
 
 type GetUnreadCountRequest struct {
@@ -1863,7 +2244,7 @@ type GetUnreadCountRequest struct {
 
 func (x *GetUnreadCountRequest) Reset() {
 	*x = GetUnreadCountRequest{}
-	mi := &file_raftchat_v1_room_proto_msgTypes[21]
+	mi := &file_raftchat_v1_room_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1875,7 +2256,7 @@ func (x *GetUnreadCountRequest) String() string {
 func (*GetUnreadCountRequest) ProtoMessage() {}
 
 func (x *GetUnreadCountRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_v1_room_proto_msgTypes[21]
+	mi := &file_raftchat_v1_room_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1888,7 +2269,7 @@ func (x *GetUnreadCountRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetUnreadCountRequest.ProtoReflect.Descriptor instead.
 func (*GetUnreadCountRequest) Descriptor() ([]byte, []int) {
-	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{21}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{25}
 }
 
 type GetUnreadCountResponse struct {
@@ -1901,7 +2282,7 @@ type GetUnreadCountResponse struct {
 
 func (x *GetUnreadCountResponse) Reset() {
 	*x = GetUnreadCountResponse{}
-	mi := &file_raftchat_v1_room_proto_msgTypes[22]
+	mi := &file_raftchat_v1_room_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1913,7 +2294,7 @@ func (x *GetUnreadCountResponse) String() string {
 func (*GetUnreadCountResponse) ProtoMessage() {}
 
 func (x *GetUnreadCountResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_v1_room_proto_msgTypes[22]
+	mi := &file_raftchat_v1_room_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1926,7 +2307,7 @@ func (x *GetUnreadCountResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetUnreadCountResponse.ProtoReflect.Descriptor instead.
 func (*GetUnreadCountResponse) Descriptor() ([]byte, []int) {
-	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{22}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *GetUnreadCountResponse) GetUnread() uint32 {
@@ -1943,14 +2324,18 @@ type ListRoomsRequest struct {
 	// A token of the active rooms can have 32 KiB.
 	PageToken string `protobuf:"bytes,2,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
 	// List the archived rooms instead of the active ones.
-	Archived      bool `protobuf:"varint,3,opt,name=archived,proto3" json:"archived,omitempty"`
+	Archived bool `protobuf:"varint,3,opt,name=archived,proto3" json:"archived,omitempty"`
+	// List only the active rooms that add to GetUnreadCount, by themselves or by a
+	// thread, and those that the caller has marked as unread. It is ignored with
+	// archived.
+	Unread        bool `protobuf:"varint,60,opt,name=unread,proto3" json:"unread,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ListRoomsRequest) Reset() {
 	*x = ListRoomsRequest{}
-	mi := &file_raftchat_v1_room_proto_msgTypes[23]
+	mi := &file_raftchat_v1_room_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1962,7 +2347,7 @@ func (x *ListRoomsRequest) String() string {
 func (*ListRoomsRequest) ProtoMessage() {}
 
 func (x *ListRoomsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_v1_room_proto_msgTypes[23]
+	mi := &file_raftchat_v1_room_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1975,7 +2360,7 @@ func (x *ListRoomsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRoomsRequest.ProtoReflect.Descriptor instead.
 func (*ListRoomsRequest) Descriptor() ([]byte, []int) {
-	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{23}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *ListRoomsRequest) GetPageSize() int32 {
@@ -1999,6 +2384,13 @@ func (x *ListRoomsRequest) GetArchived() bool {
 	return false
 }
 
+func (x *ListRoomsRequest) GetUnread() bool {
+	if x != nil {
+		return x.Unread
+	}
+	return false
+}
+
 type ListRoomsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// In the order that the method describes.
@@ -2017,7 +2409,7 @@ type ListRoomsResponse struct {
 
 func (x *ListRoomsResponse) Reset() {
 	*x = ListRoomsResponse{}
-	mi := &file_raftchat_v1_room_proto_msgTypes[24]
+	mi := &file_raftchat_v1_room_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2029,7 +2421,7 @@ func (x *ListRoomsResponse) String() string {
 func (*ListRoomsResponse) ProtoMessage() {}
 
 func (x *ListRoomsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_v1_room_proto_msgTypes[24]
+	mi := &file_raftchat_v1_room_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2042,7 +2434,7 @@ func (x *ListRoomsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRoomsResponse.ProtoReflect.Descriptor instead.
 func (*ListRoomsResponse) Descriptor() ([]byte, []int) {
-	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{24}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *ListRoomsResponse) GetRooms() []*Room {
@@ -2078,7 +2470,7 @@ type SearchRoomsRequest struct {
 
 func (x *SearchRoomsRequest) Reset() {
 	*x = SearchRoomsRequest{}
-	mi := &file_raftchat_v1_room_proto_msgTypes[25]
+	mi := &file_raftchat_v1_room_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2090,7 +2482,7 @@ func (x *SearchRoomsRequest) String() string {
 func (*SearchRoomsRequest) ProtoMessage() {}
 
 func (x *SearchRoomsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_v1_room_proto_msgTypes[25]
+	mi := &file_raftchat_v1_room_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2103,7 +2495,7 @@ func (x *SearchRoomsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchRoomsRequest.ProtoReflect.Descriptor instead.
 func (*SearchRoomsRequest) Descriptor() ([]byte, []int) {
-	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{25}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *SearchRoomsRequest) GetPattern() string {
@@ -2140,7 +2532,7 @@ type SearchRoomsResponse struct {
 
 func (x *SearchRoomsResponse) Reset() {
 	*x = SearchRoomsResponse{}
-	mi := &file_raftchat_v1_room_proto_msgTypes[26]
+	mi := &file_raftchat_v1_room_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2152,7 +2544,7 @@ func (x *SearchRoomsResponse) String() string {
 func (*SearchRoomsResponse) ProtoMessage() {}
 
 func (x *SearchRoomsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_v1_room_proto_msgTypes[26]
+	mi := &file_raftchat_v1_room_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2165,7 +2557,7 @@ func (x *SearchRoomsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchRoomsResponse.ProtoReflect.Descriptor instead.
 func (*SearchRoomsResponse) Descriptor() ([]byte, []int) {
-	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{26}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *SearchRoomsResponse) GetRooms() []*Room {
@@ -2206,7 +2598,7 @@ type ListMembersRequest struct {
 
 func (x *ListMembersRequest) Reset() {
 	*x = ListMembersRequest{}
-	mi := &file_raftchat_v1_room_proto_msgTypes[27]
+	mi := &file_raftchat_v1_room_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2218,7 +2610,7 @@ func (x *ListMembersRequest) String() string {
 func (*ListMembersRequest) ProtoMessage() {}
 
 func (x *ListMembersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_v1_room_proto_msgTypes[27]
+	mi := &file_raftchat_v1_room_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2231,7 +2623,7 @@ func (x *ListMembersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMembersRequest.ProtoReflect.Descriptor instead.
 func (*ListMembersRequest) Descriptor() ([]byte, []int) {
-	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{27}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *ListMembersRequest) GetRoomId() string {
@@ -2289,7 +2681,7 @@ type ListMembersResponse struct {
 
 func (x *ListMembersResponse) Reset() {
 	*x = ListMembersResponse{}
-	mi := &file_raftchat_v1_room_proto_msgTypes[28]
+	mi := &file_raftchat_v1_room_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2301,7 +2693,7 @@ func (x *ListMembersResponse) String() string {
 func (*ListMembersResponse) ProtoMessage() {}
 
 func (x *ListMembersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_v1_room_proto_msgTypes[28]
+	mi := &file_raftchat_v1_room_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2314,7 +2706,7 @@ func (x *ListMembersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMembersResponse.ProtoReflect.Descriptor instead.
 func (*ListMembersResponse) Descriptor() ([]byte, []int) {
-	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{28}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *ListMembersResponse) GetMembers() []*Member {
@@ -2346,7 +2738,7 @@ type ListThreadsRequest struct {
 
 func (x *ListThreadsRequest) Reset() {
 	*x = ListThreadsRequest{}
-	mi := &file_raftchat_v1_room_proto_msgTypes[29]
+	mi := &file_raftchat_v1_room_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2358,7 +2750,7 @@ func (x *ListThreadsRequest) String() string {
 func (*ListThreadsRequest) ProtoMessage() {}
 
 func (x *ListThreadsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_v1_room_proto_msgTypes[29]
+	mi := &file_raftchat_v1_room_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2371,7 +2763,7 @@ func (x *ListThreadsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListThreadsRequest.ProtoReflect.Descriptor instead.
 func (*ListThreadsRequest) Descriptor() ([]byte, []int) {
-	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{29}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *ListThreadsRequest) GetRoomId() string {
@@ -2415,7 +2807,7 @@ type ListThreadsResponse struct {
 
 func (x *ListThreadsResponse) Reset() {
 	*x = ListThreadsResponse{}
-	mi := &file_raftchat_v1_room_proto_msgTypes[30]
+	mi := &file_raftchat_v1_room_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2427,7 +2819,7 @@ func (x *ListThreadsResponse) String() string {
 func (*ListThreadsResponse) ProtoMessage() {}
 
 func (x *ListThreadsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_v1_room_proto_msgTypes[30]
+	mi := &file_raftchat_v1_room_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2440,7 +2832,7 @@ func (x *ListThreadsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListThreadsResponse.ProtoReflect.Descriptor instead.
 func (*ListThreadsResponse) Descriptor() ([]byte, []int) {
-	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{30}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *ListThreadsResponse) GetThreads() []*Room {
@@ -2474,7 +2866,7 @@ type UpdateNotificationSettingsRequest struct {
 
 func (x *UpdateNotificationSettingsRequest) Reset() {
 	*x = UpdateNotificationSettingsRequest{}
-	mi := &file_raftchat_v1_room_proto_msgTypes[31]
+	mi := &file_raftchat_v1_room_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2486,7 +2878,7 @@ func (x *UpdateNotificationSettingsRequest) String() string {
 func (*UpdateNotificationSettingsRequest) ProtoMessage() {}
 
 func (x *UpdateNotificationSettingsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_v1_room_proto_msgTypes[31]
+	mi := &file_raftchat_v1_room_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2499,7 +2891,7 @@ func (x *UpdateNotificationSettingsRequest) ProtoReflect() protoreflect.Message 
 
 // Deprecated: Use UpdateNotificationSettingsRequest.ProtoReflect.Descriptor instead.
 func (*UpdateNotificationSettingsRequest) Descriptor() ([]byte, []int) {
-	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{31}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *UpdateNotificationSettingsRequest) GetOperationId() string {
@@ -2540,7 +2932,7 @@ type UpdateNotificationSettingsResponse struct {
 
 func (x *UpdateNotificationSettingsResponse) Reset() {
 	*x = UpdateNotificationSettingsResponse{}
-	mi := &file_raftchat_v1_room_proto_msgTypes[32]
+	mi := &file_raftchat_v1_room_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2552,7 +2944,7 @@ func (x *UpdateNotificationSettingsResponse) String() string {
 func (*UpdateNotificationSettingsResponse) ProtoMessage() {}
 
 func (x *UpdateNotificationSettingsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_v1_room_proto_msgTypes[32]
+	mi := &file_raftchat_v1_room_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2565,7 +2957,7 @@ func (x *UpdateNotificationSettingsResponse) ProtoReflect() protoreflect.Message
 
 // Deprecated: Use UpdateNotificationSettingsResponse.ProtoReflect.Descriptor instead.
 func (*UpdateNotificationSettingsResponse) Descriptor() ([]byte, []int) {
-	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{32}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *UpdateNotificationSettingsResponse) GetRoom() *Room {
@@ -2594,7 +2986,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_raftchat_v1_room_proto_msgTypes[33]
+	mi := &file_raftchat_v1_room_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2606,7 +2998,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_v1_room_proto_msgTypes[33]
+	mi := &file_raftchat_v1_room_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2619,7 +3011,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{33}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Member) GetName() string {
@@ -2647,7 +3039,7 @@ var File_raftchat_v1_room_proto protoreflect.FileDescriptor
 
 const file_raftchat_v1_room_proto_rawDesc = "" +
 	"\n" +
-	"\x16raftchat/v1/room.proto\x12\vraftchat.v1\x1a\x1egoogle/protobuf/duration.proto\x1a google/protobuf/field_mask.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x19raftchat/v1/message.proto\x1a\x18raftchat/v1/method.proto\"\xa2\b\n" +
+	"\x16raftchat/v1/room.proto\x12\vraftchat.v1\x1a\x1egoogle/protobuf/duration.proto\x1a google/protobuf/field_mask.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x19raftchat/v1/message.proto\x1a\x18raftchat/v1/method.proto\"\xc5\b\n" +
 	"\x04Room\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12)\n" +
 	"\x04kind\x18\x02 \x01(\x0e2\x15.raftchat.v1.RoomKindR\x04kind\x12\x12\n" +
@@ -2683,7 +3075,8 @@ const file_raftchat_v1_room_proto_rawDesc = "" +
 	"\x0ehides_audience\x185 \x01(\bR\rhidesAudience\x12%\n" +
 	"\x0ekeeps_versions\x187 \x01(\bR\rkeepsVersions\x12\x1d\n" +
 	"\n" +
-	"legal_hold\x188 \x01(\bR\tlegalHold\"\xcd\x01\n" +
+	"legal_hold\x188 \x01(\bR\tlegalHold\x12!\n" +
+	"\fhas_versions\x18< \x01(\bR\vhasVersions\"\xcd\x01\n" +
 	"\x14NotificationSettings\x124\n" +
 	"\x05level\x18\x01 \x01(\x0e2\x1e.raftchat.v1.NotificationLevelR\x05level\x12>\n" +
 	"\rmute_end_time\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\vmuteEndTime\x12#\n" +
@@ -2701,7 +3094,35 @@ const file_raftchat_v1_room_proto_rawDesc = "" +
 	"\tretention\x18\t \x01(\v2\x19.google.protobuf.DurationR\tretention\x12:\n" +
 	"\fthread_reply\x18\n" +
 	" \x01(\x0e2\x17.raftchat.v1.MemberRoleR\vthreadReply\x12%\n" +
-	"\x0eguests_allowed\x18\v \x01(\bR\rguestsAllowed\"N\n" +
+	"\x0eguests_allowed\x18\v \x01(\bR\rguestsAllowed\"\xeb\x01\n" +
+	"\vExpectation\x12+\n" +
+	"\x04role\x18\x01 \x01(\x0e2\x17.raftchat.v1.MemberRoleR\x04role\x12*\n" +
+	"\x0ekeeps_versions\x18\x02 \x01(\bH\x00R\rkeepsVersions\x88\x01\x01\x12\"\n" +
+	"\n" +
+	"legal_hold\x18\x03 \x01(\bH\x01R\tlegalHold\x88\x01\x01\x12=\n" +
+	"\fconsequences\x18\x04 \x01(\v2\x19.raftchat.v1.ConsequencesR\fconsequencesB\x11\n" +
+	"\x0f_keeps_versionsB\r\n" +
+	"\v_legal_hold\"\xee\x01\n" +
+	"\fConsequences\x12!\n" +
+	"\fdeletes_room\x18\x01 \x01(\bR\vdeletesRoom\x12%\n" +
+	"\x0edeletes_record\x18\x02 \x01(\bR\rdeletesRecord\x12 \n" +
+	"\tnew_owner\x18\x03 \x01(\tH\x00R\bnewOwner\x88\x01\x01\x12+\n" +
+	"\x11ended_invitations\x18\x04 \x01(\rR\x10endedInvitations\x127\n" +
+	"\tretention\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\tretentionB\f\n" +
+	"\n" +
+	"_new_owner\"\xa0\x02\n" +
+	"\x14PreviewChangeRequest\x12>\n" +
+	"\n" +
+	"leave_room\x18\x01 \x01(\v2\x1d.raftchat.v1.LeaveRoomRequestH\x00R\tleaveRoom\x128\n" +
+	"\bset_role\x18\x02 \x01(\v2\x1b.raftchat.v1.SetRoleRequestH\x00R\asetRole\x12A\n" +
+	"\vupdate_room\x18\x03 \x01(\v2\x1e.raftchat.v1.UpdateRoomRequestH\x00R\n" +
+	"updateRoom\x12A\n" +
+	"\vdelete_room\x18\x04 \x01(\v2\x1e.raftchat.v1.DeleteRoomRequestH\x00R\n" +
+	"deleteRoomB\b\n" +
+	"\x06change\"r\n" +
+	"\x15PreviewChangeResponse\x124\n" +
+	"\bexpected\x18\x01 \x01(\v2\x18.raftchat.v1.ExpectationR\bexpected\x12#\n" +
+	"\rinvited_users\x18\x02 \x03(\tR\finvitedUsers\"N\n" +
 	"\x15OpenDirectRoomRequest\x12!\n" +
 	"\foperation_id\x18\x01 \x01(\tR\voperationId\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\"?\n" +
@@ -2723,7 +3144,7 @@ const file_raftchat_v1_room_proto_rawDesc = "" +
 	"\aroom_id\x18\x01 \x01(\tR\x06roomId\x12\x19\n" +
 	"\broom_key\x18- \x01(\tR\aroomKey\"8\n" +
 	"\x0fGetRoomResponse\x12%\n" +
-	"\x04room\x18\x01 \x01(\v2\x11.raftchat.v1.RoomR\x04room\"\x89\x03\n" +
+	"\x04room\x18\x01 \x01(\v2\x11.raftchat.v1.RoomR\x04room\"\xbf\x03\n" +
 	"\x11UpdateRoomRequest\x12!\n" +
 	"\foperation_id\x18\x01 \x01(\tR\voperationId\x12\x17\n" +
 	"\aroom_id\x18\x02 \x01(\tR\x06roomId\x12\x17\n" +
@@ -2735,24 +3156,27 @@ const file_raftchat_v1_room_proto_rawDesc = "" +
 	"\x05rules\x18\a \x01(\v2\x12.raftchat.v1.RulesR\x05rules\x12&\n" +
 	"\fdisplay_name\x18\b \x01(\tH\x04R\vdisplayName\x88\x01\x01\x129\n" +
 	"\n" +
-	"rules_mask\x18\t \x01(\v2\x1a.google.protobuf.FieldMaskR\trulesMaskB\a\n" +
+	"rules_mask\x18\t \x01(\v2\x1a.google.protobuf.FieldMaskR\trulesMask\x124\n" +
+	"\bexpected\x18< \x01(\v2\x18.raftchat.v1.ExpectationR\bexpectedB\a\n" +
 	"\x05_nameB\b\n" +
 	"\x06_topicB\r\n" +
 	"\v_avatar_uriB\a\n" +
 	"\x05_dataB\x0f\n" +
 	"\r_display_name\";\n" +
 	"\x12UpdateRoomResponse\x12%\n" +
-	"\x04room\x18\x01 \x01(\v2\x11.raftchat.v1.RoomR\x04room\"\xa6\x01\n" +
+	"\x04room\x18\x01 \x01(\v2\x11.raftchat.v1.RoomR\x04room\"\xdc\x01\n" +
 	"\x0eSetRoleRequest\x12!\n" +
 	"\foperation_id\x18\x01 \x01(\tR\voperationId\x12\x17\n" +
 	"\aroom_id\x18\x02 \x01(\tR\x06roomId\x12\x12\n" +
 	"\x04user\x18\x03 \x01(\tR\x04user\x12+\n" +
 	"\x04role\x18\x04 \x01(\x0e2\x17.raftchat.v1.MemberRoleR\x04role\x12\x17\n" +
-	"\aend_ban\x18\x05 \x01(\bR\x06endBan\"\x11\n" +
-	"\x0fSetRoleResponse\"O\n" +
+	"\aend_ban\x18\x05 \x01(\bR\x06endBan\x124\n" +
+	"\bexpected\x18< \x01(\v2\x18.raftchat.v1.ExpectationR\bexpected\"\x11\n" +
+	"\x0fSetRoleResponse\"\x85\x01\n" +
 	"\x11DeleteRoomRequest\x12!\n" +
 	"\foperation_id\x18\x01 \x01(\tR\voperationId\x12\x17\n" +
-	"\aroom_id\x18\x02 \x01(\tR\x06roomId\"\x14\n" +
+	"\aroom_id\x18\x02 \x01(\tR\x06roomId\x124\n" +
+	"\bexpected\x18< \x01(\v2\x18.raftchat.v1.ExpectationR\bexpected\"\x14\n" +
 	"\x12DeleteRoomResponse\"m\n" +
 	"\x0fJoinRoomRequest\x12!\n" +
 	"\foperation_id\x18\x01 \x01(\tR\voperationId\x12\x19\n" +
@@ -2760,10 +3184,11 @@ const file_raftchat_v1_room_proto_rawDesc = "" +
 	"\x04name\x18\x03 \x01(\tH\x00R\x04nameB\x06\n" +
 	"\x04room\"9\n" +
 	"\x10JoinRoomResponse\x12%\n" +
-	"\x04room\x18\x01 \x01(\v2\x11.raftchat.v1.RoomR\x04room\"N\n" +
+	"\x04room\x18\x01 \x01(\v2\x11.raftchat.v1.RoomR\x04room\"\x84\x01\n" +
 	"\x10LeaveRoomRequest\x12!\n" +
 	"\foperation_id\x18\x01 \x01(\tR\voperationId\x12\x17\n" +
-	"\aroom_id\x18\x02 \x01(\tR\x06roomId\"\x13\n" +
+	"\aroom_id\x18\x02 \x01(\tR\x06roomId\x124\n" +
+	"\bexpected\x18< \x01(\v2\x18.raftchat.v1.ExpectationR\bexpected\"\x13\n" +
 	"\x11LeaveRoomResponse\"j\n" +
 	"\x12ArchiveRoomRequest\x12!\n" +
 	"\foperation_id\x18\x01 \x01(\tR\voperationId\x12\x17\n" +
@@ -2772,12 +3197,13 @@ const file_raftchat_v1_room_proto_rawDesc = "" +
 	"\x13ArchiveRoomResponse\"\x17\n" +
 	"\x15GetUnreadCountRequest\"0\n" +
 	"\x16GetUnreadCountResponse\x12\x16\n" +
-	"\x06unread\x18\x01 \x01(\rR\x06unread\"j\n" +
+	"\x06unread\x18\x01 \x01(\rR\x06unread\"\x82\x01\n" +
 	"\x10ListRoomsRequest\x12\x1b\n" +
 	"\tpage_size\x18\x01 \x01(\x05R\bpageSize\x12\x1d\n" +
 	"\n" +
 	"page_token\x18\x02 \x01(\tR\tpageToken\x12\x1a\n" +
-	"\barchived\x18\x03 \x01(\bR\barchived\"|\n" +
+	"\barchived\x18\x03 \x01(\bR\barchived\x12\x16\n" +
+	"\x06unread\x18< \x01(\bR\x06unread\"|\n" +
 	"\x11ListRoomsResponse\x12'\n" +
 	"\x05rooms\x18\x01 \x03(\v2\x11.raftchat.v1.RoomR\x05rooms\x12&\n" +
 	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x12\x16\n" +
@@ -2843,8 +3269,7 @@ const file_raftchat_v1_room_proto_rawDesc = "" +
 	"\x12MEMBER_ROLE_MEMBER\x10\x05\x12\x19\n" +
 	"\x15MEMBER_ROLE_MODERATOR\x10\x06\x12\x15\n" +
 	"\x11MEMBER_ROLE_OWNER\x10\a\x12\x16\n" +
-	"\x12MEMBER_ROLE_NOBODY\x10\b2\xce\n" +
-	"\n" +
+	"\x12MEMBER_ROLE_NOBODY\x10\b2\xad\v\n" +
 	"\vRoomService\x12`\n" +
 	"\x0eOpenDirectRoom\x12\".raftchat.v1.OpenDirectRoomRequest\x1a#.raftchat.v1.OpenDirectRoomResponse\"\x05\x88\xe1\xfd\x06\x03\x12T\n" +
 	"\n" +
@@ -2857,7 +3282,8 @@ const file_raftchat_v1_room_proto_rawDesc = "" +
 	"\bJoinRoom\x12\x1c.raftchat.v1.JoinRoomRequest\x1a\x1d.raftchat.v1.JoinRoomResponse\"\x05\x88\xe1\xfd\x06\x03\x12Q\n" +
 	"\tLeaveRoom\x12\x1d.raftchat.v1.LeaveRoomRequest\x1a\x1e.raftchat.v1.LeaveRoomResponse\"\x05\x88\xe1\xfd\x06\x03\x12W\n" +
 	"\vArchiveRoom\x12\x1f.raftchat.v1.ArchiveRoomRequest\x1a .raftchat.v1.ArchiveRoomResponse\"\x05\x88\xe1\xfd\x06\x03\x12K\n" +
-	"\aSetRole\x12\x1b.raftchat.v1.SetRoleRequest\x1a\x1c.raftchat.v1.SetRoleResponse\"\x05\x88\xe1\xfd\x06\x03\x12Q\n" +
+	"\aSetRole\x12\x1b.raftchat.v1.SetRoleRequest\x1a\x1c.raftchat.v1.SetRoleResponse\"\x05\x88\xe1\xfd\x06\x03\x12]\n" +
+	"\rPreviewChange\x12!.raftchat.v1.PreviewChangeRequest\x1a\".raftchat.v1.PreviewChangeResponse\"\x05\x88\xe1\xfd\x06\x01\x12Q\n" +
 	"\tListRooms\x12\x1d.raftchat.v1.ListRoomsRequest\x1a\x1e.raftchat.v1.ListRoomsResponse\"\x05\x88\xe1\xfd\x06\x01\x12`\n" +
 	"\x0eGetUnreadCount\x12\".raftchat.v1.GetUnreadCountRequest\x1a#.raftchat.v1.GetUnreadCountResponse\"\x05\x88\xe1\xfd\x06\x01\x12W\n" +
 	"\vSearchRooms\x12\x1f.raftchat.v1.SearchRoomsRequest\x1a .raftchat.v1.SearchRoomsResponse\"\x05\x88\xe1\xfd\x06\x02\x12W\n" +
@@ -2878,7 +3304,7 @@ func file_raftchat_v1_room_proto_rawDescGZIP() []byte {
 }
 
 var file_raftchat_v1_room_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_raftchat_v1_room_proto_msgTypes = make([]protoimpl.MessageInfo, 34)
+var file_raftchat_v1_room_proto_msgTypes = make([]protoimpl.MessageInfo, 38)
 var file_raftchat_v1_room_proto_goTypes = []any{
 	(NotificationLevel)(0),                     // 0: raftchat.v1.NotificationLevel
 	(RoomKind)(0),                              // 1: raftchat.v1.RoomKind
@@ -2886,117 +3312,135 @@ var file_raftchat_v1_room_proto_goTypes = []any{
 	(*Room)(nil),                               // 3: raftchat.v1.Room
 	(*NotificationSettings)(nil),               // 4: raftchat.v1.NotificationSettings
 	(*Rules)(nil),                              // 5: raftchat.v1.Rules
-	(*OpenDirectRoomRequest)(nil),              // 6: raftchat.v1.OpenDirectRoomRequest
-	(*OpenDirectRoomResponse)(nil),             // 7: raftchat.v1.OpenDirectRoomResponse
-	(*CreateRoomRequest)(nil),                  // 8: raftchat.v1.CreateRoomRequest
-	(*CreateRoomResponse)(nil),                 // 9: raftchat.v1.CreateRoomResponse
-	(*GetRoomRequest)(nil),                     // 10: raftchat.v1.GetRoomRequest
-	(*GetRoomResponse)(nil),                    // 11: raftchat.v1.GetRoomResponse
-	(*UpdateRoomRequest)(nil),                  // 12: raftchat.v1.UpdateRoomRequest
-	(*UpdateRoomResponse)(nil),                 // 13: raftchat.v1.UpdateRoomResponse
-	(*SetRoleRequest)(nil),                     // 14: raftchat.v1.SetRoleRequest
-	(*SetRoleResponse)(nil),                    // 15: raftchat.v1.SetRoleResponse
-	(*DeleteRoomRequest)(nil),                  // 16: raftchat.v1.DeleteRoomRequest
-	(*DeleteRoomResponse)(nil),                 // 17: raftchat.v1.DeleteRoomResponse
-	(*JoinRoomRequest)(nil),                    // 18: raftchat.v1.JoinRoomRequest
-	(*JoinRoomResponse)(nil),                   // 19: raftchat.v1.JoinRoomResponse
-	(*LeaveRoomRequest)(nil),                   // 20: raftchat.v1.LeaveRoomRequest
-	(*LeaveRoomResponse)(nil),                  // 21: raftchat.v1.LeaveRoomResponse
-	(*ArchiveRoomRequest)(nil),                 // 22: raftchat.v1.ArchiveRoomRequest
-	(*ArchiveRoomResponse)(nil),                // 23: raftchat.v1.ArchiveRoomResponse
-	(*GetUnreadCountRequest)(nil),              // 24: raftchat.v1.GetUnreadCountRequest
-	(*GetUnreadCountResponse)(nil),             // 25: raftchat.v1.GetUnreadCountResponse
-	(*ListRoomsRequest)(nil),                   // 26: raftchat.v1.ListRoomsRequest
-	(*ListRoomsResponse)(nil),                  // 27: raftchat.v1.ListRoomsResponse
-	(*SearchRoomsRequest)(nil),                 // 28: raftchat.v1.SearchRoomsRequest
-	(*SearchRoomsResponse)(nil),                // 29: raftchat.v1.SearchRoomsResponse
-	(*ListMembersRequest)(nil),                 // 30: raftchat.v1.ListMembersRequest
-	(*ListMembersResponse)(nil),                // 31: raftchat.v1.ListMembersResponse
-	(*ListThreadsRequest)(nil),                 // 32: raftchat.v1.ListThreadsRequest
-	(*ListThreadsResponse)(nil),                // 33: raftchat.v1.ListThreadsResponse
-	(*UpdateNotificationSettingsRequest)(nil),  // 34: raftchat.v1.UpdateNotificationSettingsRequest
-	(*UpdateNotificationSettingsResponse)(nil), // 35: raftchat.v1.UpdateNotificationSettingsResponse
-	(*Member)(nil),                             // 36: raftchat.v1.Member
-	(*timestamppb.Timestamp)(nil),              // 37: google.protobuf.Timestamp
-	(*Message)(nil),                            // 38: raftchat.v1.Message
-	(*MessageId)(nil),                          // 39: raftchat.v1.MessageId
-	(*durationpb.Duration)(nil),                // 40: google.protobuf.Duration
-	(*fieldmaskpb.FieldMask)(nil),              // 41: google.protobuf.FieldMask
+	(*Expectation)(nil),                        // 6: raftchat.v1.Expectation
+	(*Consequences)(nil),                       // 7: raftchat.v1.Consequences
+	(*PreviewChangeRequest)(nil),               // 8: raftchat.v1.PreviewChangeRequest
+	(*PreviewChangeResponse)(nil),              // 9: raftchat.v1.PreviewChangeResponse
+	(*OpenDirectRoomRequest)(nil),              // 10: raftchat.v1.OpenDirectRoomRequest
+	(*OpenDirectRoomResponse)(nil),             // 11: raftchat.v1.OpenDirectRoomResponse
+	(*CreateRoomRequest)(nil),                  // 12: raftchat.v1.CreateRoomRequest
+	(*CreateRoomResponse)(nil),                 // 13: raftchat.v1.CreateRoomResponse
+	(*GetRoomRequest)(nil),                     // 14: raftchat.v1.GetRoomRequest
+	(*GetRoomResponse)(nil),                    // 15: raftchat.v1.GetRoomResponse
+	(*UpdateRoomRequest)(nil),                  // 16: raftchat.v1.UpdateRoomRequest
+	(*UpdateRoomResponse)(nil),                 // 17: raftchat.v1.UpdateRoomResponse
+	(*SetRoleRequest)(nil),                     // 18: raftchat.v1.SetRoleRequest
+	(*SetRoleResponse)(nil),                    // 19: raftchat.v1.SetRoleResponse
+	(*DeleteRoomRequest)(nil),                  // 20: raftchat.v1.DeleteRoomRequest
+	(*DeleteRoomResponse)(nil),                 // 21: raftchat.v1.DeleteRoomResponse
+	(*JoinRoomRequest)(nil),                    // 22: raftchat.v1.JoinRoomRequest
+	(*JoinRoomResponse)(nil),                   // 23: raftchat.v1.JoinRoomResponse
+	(*LeaveRoomRequest)(nil),                   // 24: raftchat.v1.LeaveRoomRequest
+	(*LeaveRoomResponse)(nil),                  // 25: raftchat.v1.LeaveRoomResponse
+	(*ArchiveRoomRequest)(nil),                 // 26: raftchat.v1.ArchiveRoomRequest
+	(*ArchiveRoomResponse)(nil),                // 27: raftchat.v1.ArchiveRoomResponse
+	(*GetUnreadCountRequest)(nil),              // 28: raftchat.v1.GetUnreadCountRequest
+	(*GetUnreadCountResponse)(nil),             // 29: raftchat.v1.GetUnreadCountResponse
+	(*ListRoomsRequest)(nil),                   // 30: raftchat.v1.ListRoomsRequest
+	(*ListRoomsResponse)(nil),                  // 31: raftchat.v1.ListRoomsResponse
+	(*SearchRoomsRequest)(nil),                 // 32: raftchat.v1.SearchRoomsRequest
+	(*SearchRoomsResponse)(nil),                // 33: raftchat.v1.SearchRoomsResponse
+	(*ListMembersRequest)(nil),                 // 34: raftchat.v1.ListMembersRequest
+	(*ListMembersResponse)(nil),                // 35: raftchat.v1.ListMembersResponse
+	(*ListThreadsRequest)(nil),                 // 36: raftchat.v1.ListThreadsRequest
+	(*ListThreadsResponse)(nil),                // 37: raftchat.v1.ListThreadsResponse
+	(*UpdateNotificationSettingsRequest)(nil),  // 38: raftchat.v1.UpdateNotificationSettingsRequest
+	(*UpdateNotificationSettingsResponse)(nil), // 39: raftchat.v1.UpdateNotificationSettingsResponse
+	(*Member)(nil),                             // 40: raftchat.v1.Member
+	(*timestamppb.Timestamp)(nil),              // 41: google.protobuf.Timestamp
+	(*Message)(nil),                            // 42: raftchat.v1.Message
+	(*MessageId)(nil),                          // 43: raftchat.v1.MessageId
+	(*durationpb.Duration)(nil),                // 44: google.protobuf.Duration
+	(*fieldmaskpb.FieldMask)(nil),              // 45: google.protobuf.FieldMask
 }
 var file_raftchat_v1_room_proto_depIdxs = []int32{
 	1,  // 0: raftchat.v1.Room.kind:type_name -> raftchat.v1.RoomKind
-	37, // 1: raftchat.v1.Room.create_time:type_name -> google.protobuf.Timestamp
+	41, // 1: raftchat.v1.Room.create_time:type_name -> google.protobuf.Timestamp
 	5,  // 2: raftchat.v1.Room.rules:type_name -> raftchat.v1.Rules
-	37, // 3: raftchat.v1.Room.delete_time:type_name -> google.protobuf.Timestamp
+	41, // 3: raftchat.v1.Room.delete_time:type_name -> google.protobuf.Timestamp
 	2,  // 4: raftchat.v1.Room.role:type_name -> raftchat.v1.MemberRole
-	38, // 5: raftchat.v1.Room.last_message:type_name -> raftchat.v1.Message
-	39, // 6: raftchat.v1.Room.thread_root:type_name -> raftchat.v1.MessageId
+	42, // 5: raftchat.v1.Room.last_message:type_name -> raftchat.v1.Message
+	43, // 6: raftchat.v1.Room.thread_root:type_name -> raftchat.v1.MessageId
 	4,  // 7: raftchat.v1.Room.notification_settings:type_name -> raftchat.v1.NotificationSettings
 	0,  // 8: raftchat.v1.NotificationSettings.level:type_name -> raftchat.v1.NotificationLevel
-	37, // 9: raftchat.v1.NotificationSettings.mute_end_time:type_name -> google.protobuf.Timestamp
+	41, // 9: raftchat.v1.NotificationSettings.mute_end_time:type_name -> google.protobuf.Timestamp
 	2,  // 10: raftchat.v1.Rules.send:type_name -> raftchat.v1.MemberRole
 	2,  // 11: raftchat.v1.Rules.invite:type_name -> raftchat.v1.MemberRole
 	2,  // 12: raftchat.v1.Rules.update:type_name -> raftchat.v1.MemberRole
 	2,  // 13: raftchat.v1.Rules.react:type_name -> raftchat.v1.MemberRole
 	2,  // 14: raftchat.v1.Rules.mention_everyone:type_name -> raftchat.v1.MemberRole
 	2,  // 15: raftchat.v1.Rules.pin:type_name -> raftchat.v1.MemberRole
-	40, // 16: raftchat.v1.Rules.slow_mode:type_name -> google.protobuf.Duration
-	40, // 17: raftchat.v1.Rules.retention:type_name -> google.protobuf.Duration
+	44, // 16: raftchat.v1.Rules.slow_mode:type_name -> google.protobuf.Duration
+	44, // 17: raftchat.v1.Rules.retention:type_name -> google.protobuf.Duration
 	2,  // 18: raftchat.v1.Rules.thread_reply:type_name -> raftchat.v1.MemberRole
-	3,  // 19: raftchat.v1.OpenDirectRoomResponse.room:type_name -> raftchat.v1.Room
-	1,  // 20: raftchat.v1.CreateRoomRequest.kind:type_name -> raftchat.v1.RoomKind
-	5,  // 21: raftchat.v1.CreateRoomRequest.rules:type_name -> raftchat.v1.Rules
-	3,  // 22: raftchat.v1.CreateRoomResponse.room:type_name -> raftchat.v1.Room
-	3,  // 23: raftchat.v1.GetRoomResponse.room:type_name -> raftchat.v1.Room
-	5,  // 24: raftchat.v1.UpdateRoomRequest.rules:type_name -> raftchat.v1.Rules
-	41, // 25: raftchat.v1.UpdateRoomRequest.rules_mask:type_name -> google.protobuf.FieldMask
-	3,  // 26: raftchat.v1.UpdateRoomResponse.room:type_name -> raftchat.v1.Room
-	2,  // 27: raftchat.v1.SetRoleRequest.role:type_name -> raftchat.v1.MemberRole
-	3,  // 28: raftchat.v1.JoinRoomResponse.room:type_name -> raftchat.v1.Room
-	3,  // 29: raftchat.v1.ListRoomsResponse.rooms:type_name -> raftchat.v1.Room
-	3,  // 30: raftchat.v1.SearchRoomsResponse.rooms:type_name -> raftchat.v1.Room
-	2,  // 31: raftchat.v1.ListMembersRequest.role:type_name -> raftchat.v1.MemberRole
-	36, // 32: raftchat.v1.ListMembersResponse.members:type_name -> raftchat.v1.Member
-	3,  // 33: raftchat.v1.ListThreadsResponse.threads:type_name -> raftchat.v1.Room
-	4,  // 34: raftchat.v1.UpdateNotificationSettingsRequest.notification_settings:type_name -> raftchat.v1.NotificationSettings
-	41, // 35: raftchat.v1.UpdateNotificationSettingsRequest.update_mask:type_name -> google.protobuf.FieldMask
-	3,  // 36: raftchat.v1.UpdateNotificationSettingsResponse.room:type_name -> raftchat.v1.Room
-	2,  // 37: raftchat.v1.Member.role:type_name -> raftchat.v1.MemberRole
-	6,  // 38: raftchat.v1.RoomService.OpenDirectRoom:input_type -> raftchat.v1.OpenDirectRoomRequest
-	8,  // 39: raftchat.v1.RoomService.CreateRoom:input_type -> raftchat.v1.CreateRoomRequest
-	10, // 40: raftchat.v1.RoomService.GetRoom:input_type -> raftchat.v1.GetRoomRequest
-	12, // 41: raftchat.v1.RoomService.UpdateRoom:input_type -> raftchat.v1.UpdateRoomRequest
-	16, // 42: raftchat.v1.RoomService.DeleteRoom:input_type -> raftchat.v1.DeleteRoomRequest
-	18, // 43: raftchat.v1.RoomService.JoinRoom:input_type -> raftchat.v1.JoinRoomRequest
-	20, // 44: raftchat.v1.RoomService.LeaveRoom:input_type -> raftchat.v1.LeaveRoomRequest
-	22, // 45: raftchat.v1.RoomService.ArchiveRoom:input_type -> raftchat.v1.ArchiveRoomRequest
-	14, // 46: raftchat.v1.RoomService.SetRole:input_type -> raftchat.v1.SetRoleRequest
-	26, // 47: raftchat.v1.RoomService.ListRooms:input_type -> raftchat.v1.ListRoomsRequest
-	24, // 48: raftchat.v1.RoomService.GetUnreadCount:input_type -> raftchat.v1.GetUnreadCountRequest
-	28, // 49: raftchat.v1.RoomService.SearchRooms:input_type -> raftchat.v1.SearchRoomsRequest
-	30, // 50: raftchat.v1.RoomService.ListMembers:input_type -> raftchat.v1.ListMembersRequest
-	32, // 51: raftchat.v1.RoomService.ListThreads:input_type -> raftchat.v1.ListThreadsRequest
-	34, // 52: raftchat.v1.RoomService.UpdateNotificationSettings:input_type -> raftchat.v1.UpdateNotificationSettingsRequest
-	7,  // 53: raftchat.v1.RoomService.OpenDirectRoom:output_type -> raftchat.v1.OpenDirectRoomResponse
-	9,  // 54: raftchat.v1.RoomService.CreateRoom:output_type -> raftchat.v1.CreateRoomResponse
-	11, // 55: raftchat.v1.RoomService.GetRoom:output_type -> raftchat.v1.GetRoomResponse
-	13, // 56: raftchat.v1.RoomService.UpdateRoom:output_type -> raftchat.v1.UpdateRoomResponse
-	17, // 57: raftchat.v1.RoomService.DeleteRoom:output_type -> raftchat.v1.DeleteRoomResponse
-	19, // 58: raftchat.v1.RoomService.JoinRoom:output_type -> raftchat.v1.JoinRoomResponse
-	21, // 59: raftchat.v1.RoomService.LeaveRoom:output_type -> raftchat.v1.LeaveRoomResponse
-	23, // 60: raftchat.v1.RoomService.ArchiveRoom:output_type -> raftchat.v1.ArchiveRoomResponse
-	15, // 61: raftchat.v1.RoomService.SetRole:output_type -> raftchat.v1.SetRoleResponse
-	27, // 62: raftchat.v1.RoomService.ListRooms:output_type -> raftchat.v1.ListRoomsResponse
-	25, // 63: raftchat.v1.RoomService.GetUnreadCount:output_type -> raftchat.v1.GetUnreadCountResponse
-	29, // 64: raftchat.v1.RoomService.SearchRooms:output_type -> raftchat.v1.SearchRoomsResponse
-	31, // 65: raftchat.v1.RoomService.ListMembers:output_type -> raftchat.v1.ListMembersResponse
-	33, // 66: raftchat.v1.RoomService.ListThreads:output_type -> raftchat.v1.ListThreadsResponse
-	35, // 67: raftchat.v1.RoomService.UpdateNotificationSettings:output_type -> raftchat.v1.UpdateNotificationSettingsResponse
-	53, // [53:68] is the sub-list for method output_type
-	38, // [38:53] is the sub-list for method input_type
-	38, // [38:38] is the sub-list for extension type_name
-	38, // [38:38] is the sub-list for extension extendee
-	0,  // [0:38] is the sub-list for field type_name
+	2,  // 19: raftchat.v1.Expectation.role:type_name -> raftchat.v1.MemberRole
+	7,  // 20: raftchat.v1.Expectation.consequences:type_name -> raftchat.v1.Consequences
+	44, // 21: raftchat.v1.Consequences.retention:type_name -> google.protobuf.Duration
+	24, // 22: raftchat.v1.PreviewChangeRequest.leave_room:type_name -> raftchat.v1.LeaveRoomRequest
+	18, // 23: raftchat.v1.PreviewChangeRequest.set_role:type_name -> raftchat.v1.SetRoleRequest
+	16, // 24: raftchat.v1.PreviewChangeRequest.update_room:type_name -> raftchat.v1.UpdateRoomRequest
+	20, // 25: raftchat.v1.PreviewChangeRequest.delete_room:type_name -> raftchat.v1.DeleteRoomRequest
+	6,  // 26: raftchat.v1.PreviewChangeResponse.expected:type_name -> raftchat.v1.Expectation
+	3,  // 27: raftchat.v1.OpenDirectRoomResponse.room:type_name -> raftchat.v1.Room
+	1,  // 28: raftchat.v1.CreateRoomRequest.kind:type_name -> raftchat.v1.RoomKind
+	5,  // 29: raftchat.v1.CreateRoomRequest.rules:type_name -> raftchat.v1.Rules
+	3,  // 30: raftchat.v1.CreateRoomResponse.room:type_name -> raftchat.v1.Room
+	3,  // 31: raftchat.v1.GetRoomResponse.room:type_name -> raftchat.v1.Room
+	5,  // 32: raftchat.v1.UpdateRoomRequest.rules:type_name -> raftchat.v1.Rules
+	45, // 33: raftchat.v1.UpdateRoomRequest.rules_mask:type_name -> google.protobuf.FieldMask
+	6,  // 34: raftchat.v1.UpdateRoomRequest.expected:type_name -> raftchat.v1.Expectation
+	3,  // 35: raftchat.v1.UpdateRoomResponse.room:type_name -> raftchat.v1.Room
+	2,  // 36: raftchat.v1.SetRoleRequest.role:type_name -> raftchat.v1.MemberRole
+	6,  // 37: raftchat.v1.SetRoleRequest.expected:type_name -> raftchat.v1.Expectation
+	6,  // 38: raftchat.v1.DeleteRoomRequest.expected:type_name -> raftchat.v1.Expectation
+	3,  // 39: raftchat.v1.JoinRoomResponse.room:type_name -> raftchat.v1.Room
+	6,  // 40: raftchat.v1.LeaveRoomRequest.expected:type_name -> raftchat.v1.Expectation
+	3,  // 41: raftchat.v1.ListRoomsResponse.rooms:type_name -> raftchat.v1.Room
+	3,  // 42: raftchat.v1.SearchRoomsResponse.rooms:type_name -> raftchat.v1.Room
+	2,  // 43: raftchat.v1.ListMembersRequest.role:type_name -> raftchat.v1.MemberRole
+	40, // 44: raftchat.v1.ListMembersResponse.members:type_name -> raftchat.v1.Member
+	3,  // 45: raftchat.v1.ListThreadsResponse.threads:type_name -> raftchat.v1.Room
+	4,  // 46: raftchat.v1.UpdateNotificationSettingsRequest.notification_settings:type_name -> raftchat.v1.NotificationSettings
+	45, // 47: raftchat.v1.UpdateNotificationSettingsRequest.update_mask:type_name -> google.protobuf.FieldMask
+	3,  // 48: raftchat.v1.UpdateNotificationSettingsResponse.room:type_name -> raftchat.v1.Room
+	2,  // 49: raftchat.v1.Member.role:type_name -> raftchat.v1.MemberRole
+	10, // 50: raftchat.v1.RoomService.OpenDirectRoom:input_type -> raftchat.v1.OpenDirectRoomRequest
+	12, // 51: raftchat.v1.RoomService.CreateRoom:input_type -> raftchat.v1.CreateRoomRequest
+	14, // 52: raftchat.v1.RoomService.GetRoom:input_type -> raftchat.v1.GetRoomRequest
+	16, // 53: raftchat.v1.RoomService.UpdateRoom:input_type -> raftchat.v1.UpdateRoomRequest
+	20, // 54: raftchat.v1.RoomService.DeleteRoom:input_type -> raftchat.v1.DeleteRoomRequest
+	22, // 55: raftchat.v1.RoomService.JoinRoom:input_type -> raftchat.v1.JoinRoomRequest
+	24, // 56: raftchat.v1.RoomService.LeaveRoom:input_type -> raftchat.v1.LeaveRoomRequest
+	26, // 57: raftchat.v1.RoomService.ArchiveRoom:input_type -> raftchat.v1.ArchiveRoomRequest
+	18, // 58: raftchat.v1.RoomService.SetRole:input_type -> raftchat.v1.SetRoleRequest
+	8,  // 59: raftchat.v1.RoomService.PreviewChange:input_type -> raftchat.v1.PreviewChangeRequest
+	30, // 60: raftchat.v1.RoomService.ListRooms:input_type -> raftchat.v1.ListRoomsRequest
+	28, // 61: raftchat.v1.RoomService.GetUnreadCount:input_type -> raftchat.v1.GetUnreadCountRequest
+	32, // 62: raftchat.v1.RoomService.SearchRooms:input_type -> raftchat.v1.SearchRoomsRequest
+	34, // 63: raftchat.v1.RoomService.ListMembers:input_type -> raftchat.v1.ListMembersRequest
+	36, // 64: raftchat.v1.RoomService.ListThreads:input_type -> raftchat.v1.ListThreadsRequest
+	38, // 65: raftchat.v1.RoomService.UpdateNotificationSettings:input_type -> raftchat.v1.UpdateNotificationSettingsRequest
+	11, // 66: raftchat.v1.RoomService.OpenDirectRoom:output_type -> raftchat.v1.OpenDirectRoomResponse
+	13, // 67: raftchat.v1.RoomService.CreateRoom:output_type -> raftchat.v1.CreateRoomResponse
+	15, // 68: raftchat.v1.RoomService.GetRoom:output_type -> raftchat.v1.GetRoomResponse
+	17, // 69: raftchat.v1.RoomService.UpdateRoom:output_type -> raftchat.v1.UpdateRoomResponse
+	21, // 70: raftchat.v1.RoomService.DeleteRoom:output_type -> raftchat.v1.DeleteRoomResponse
+	23, // 71: raftchat.v1.RoomService.JoinRoom:output_type -> raftchat.v1.JoinRoomResponse
+	25, // 72: raftchat.v1.RoomService.LeaveRoom:output_type -> raftchat.v1.LeaveRoomResponse
+	27, // 73: raftchat.v1.RoomService.ArchiveRoom:output_type -> raftchat.v1.ArchiveRoomResponse
+	19, // 74: raftchat.v1.RoomService.SetRole:output_type -> raftchat.v1.SetRoleResponse
+	9,  // 75: raftchat.v1.RoomService.PreviewChange:output_type -> raftchat.v1.PreviewChangeResponse
+	31, // 76: raftchat.v1.RoomService.ListRooms:output_type -> raftchat.v1.ListRoomsResponse
+	29, // 77: raftchat.v1.RoomService.GetUnreadCount:output_type -> raftchat.v1.GetUnreadCountResponse
+	33, // 78: raftchat.v1.RoomService.SearchRooms:output_type -> raftchat.v1.SearchRoomsResponse
+	35, // 79: raftchat.v1.RoomService.ListMembers:output_type -> raftchat.v1.ListMembersResponse
+	37, // 80: raftchat.v1.RoomService.ListThreads:output_type -> raftchat.v1.ListThreadsResponse
+	39, // 81: raftchat.v1.RoomService.UpdateNotificationSettings:output_type -> raftchat.v1.UpdateNotificationSettingsResponse
+	66, // [66:82] is the sub-list for method output_type
+	50, // [50:66] is the sub-list for method input_type
+	50, // [50:50] is the sub-list for extension type_name
+	50, // [50:50] is the sub-list for extension extendee
+	0,  // [0:50] is the sub-list for field type_name
 }
 
 func init() { file_raftchat_v1_room_proto_init() }
@@ -3006,8 +3450,16 @@ func file_raftchat_v1_room_proto_init() {
 	}
 	file_raftchat_v1_message_proto_init()
 	file_raftchat_v1_method_proto_init()
-	file_raftchat_v1_room_proto_msgTypes[9].OneofWrappers = []any{}
-	file_raftchat_v1_room_proto_msgTypes[15].OneofWrappers = []any{
+	file_raftchat_v1_room_proto_msgTypes[3].OneofWrappers = []any{}
+	file_raftchat_v1_room_proto_msgTypes[4].OneofWrappers = []any{}
+	file_raftchat_v1_room_proto_msgTypes[5].OneofWrappers = []any{
+		(*PreviewChangeRequest_LeaveRoom)(nil),
+		(*PreviewChangeRequest_SetRole)(nil),
+		(*PreviewChangeRequest_UpdateRoom)(nil),
+		(*PreviewChangeRequest_DeleteRoom)(nil),
+	}
+	file_raftchat_v1_room_proto_msgTypes[13].OneofWrappers = []any{}
+	file_raftchat_v1_room_proto_msgTypes[19].OneofWrappers = []any{
 		(*JoinRoomRequest_RoomId)(nil),
 		(*JoinRoomRequest_Name)(nil),
 	}
@@ -3017,7 +3469,7 @@ func file_raftchat_v1_room_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_raftchat_v1_room_proto_rawDesc), len(file_raftchat_v1_room_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   34,
+			NumMessages:   38,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -28,6 +28,7 @@ const (
 	RoomService_LeaveRoom_FullMethodName                  = "/raftchat.v1.RoomService/LeaveRoom"
 	RoomService_ArchiveRoom_FullMethodName                = "/raftchat.v1.RoomService/ArchiveRoom"
 	RoomService_SetRole_FullMethodName                    = "/raftchat.v1.RoomService/SetRole"
+	RoomService_PreviewChange_FullMethodName              = "/raftchat.v1.RoomService/PreviewChange"
 	RoomService_ListRooms_FullMethodName                  = "/raftchat.v1.RoomService/ListRooms"
 	RoomService_GetUnreadCount_FullMethodName             = "/raftchat.v1.RoomService/GetUnreadCount"
 	RoomService_SearchRooms_FullMethodName                = "/raftchat.v1.RoomService/SearchRooms"
@@ -250,6 +251,16 @@ type RoomServiceClient interface {
 	//
 	// Retry: safe.
 	SetRole(ctx context.Context, in *SetRoleRequest, opts ...grpc.CallOption) (*SetRoleResponse, error)
+	// PreviewChange says what a request would do now, and changes nothing. Show the
+	// result to the user, and then send the request with the returned Expectation.
+	// The cluster then does nothing that the user has not agreed to.
+	//
+	// Callers: members of the room, and invited users. The role of another user
+	// needs a moderator. The application is asked as for GetRoom.
+	//
+	// Reasons: those of the request, including CHANGED_ELSEWHERE (ABORTED) if it
+	// expects another role. The consequences that it expects are ignored.
+	PreviewChange(ctx context.Context, in *PreviewChangeRequest, opts ...grpc.CallOption) (*PreviewChangeResponse, error)
 	// ListRooms lists the active rooms of the caller with their unread counts and
 	// last messages, but no threads. The rooms to which the caller is invited are
 	// first. The others are sorted by the time of their last message or else of
@@ -285,8 +296,9 @@ type RoomServiceClient interface {
 	// the guests of an application, unless they are moderators of the room. They
 	// see only bots, and the members who have sent a message, reacted or been
 	// mentioned there; with Rules.hide_history, only since the caller has joined.
-	// All methods and events follow this rule, and treat the other members like
-	// users who do not exist.
+	// Those who were members when Rules.send gave the room its audience also still
+	// see each other. All methods and events follow this rule, and treat the other
+	// members like users who do not exist.
 	//
 	// Callers: members of the room, who can also list the invited and the banned
 	// users. Invited users can list only the owner and the moderators, and must
@@ -407,6 +419,16 @@ func (c *roomServiceClient) SetRole(ctx context.Context, in *SetRoleRequest, opt
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(SetRoleResponse)
 	err := c.cc.Invoke(ctx, RoomService_SetRole_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *roomServiceClient) PreviewChange(ctx context.Context, in *PreviewChangeRequest, opts ...grpc.CallOption) (*PreviewChangeResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(PreviewChangeResponse)
+	err := c.cc.Invoke(ctx, RoomService_PreviewChange_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -687,6 +709,16 @@ type RoomServiceServer interface {
 	//
 	// Retry: safe.
 	SetRole(context.Context, *SetRoleRequest) (*SetRoleResponse, error)
+	// PreviewChange says what a request would do now, and changes nothing. Show the
+	// result to the user, and then send the request with the returned Expectation.
+	// The cluster then does nothing that the user has not agreed to.
+	//
+	// Callers: members of the room, and invited users. The role of another user
+	// needs a moderator. The application is asked as for GetRoom.
+	//
+	// Reasons: those of the request, including CHANGED_ELSEWHERE (ABORTED) if it
+	// expects another role. The consequences that it expects are ignored.
+	PreviewChange(context.Context, *PreviewChangeRequest) (*PreviewChangeResponse, error)
 	// ListRooms lists the active rooms of the caller with their unread counts and
 	// last messages, but no threads. The rooms to which the caller is invited are
 	// first. The others are sorted by the time of their last message or else of
@@ -722,8 +754,9 @@ type RoomServiceServer interface {
 	// the guests of an application, unless they are moderators of the room. They
 	// see only bots, and the members who have sent a message, reacted or been
 	// mentioned there; with Rules.hide_history, only since the caller has joined.
-	// All methods and events follow this rule, and treat the other members like
-	// users who do not exist.
+	// Those who were members when Rules.send gave the room its audience also still
+	// see each other. All methods and events follow this rule, and treat the other
+	// members like users who do not exist.
 	//
 	// Callers: members of the room, who can also list the invited and the banned
 	// users. Invited users can list only the owner and the moderators, and must
@@ -786,6 +819,9 @@ func (UnimplementedRoomServiceServer) ArchiveRoom(context.Context, *ArchiveRoomR
 }
 func (UnimplementedRoomServiceServer) SetRole(context.Context, *SetRoleRequest) (*SetRoleResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method SetRole not implemented")
+}
+func (UnimplementedRoomServiceServer) PreviewChange(context.Context, *PreviewChangeRequest) (*PreviewChangeResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method PreviewChange not implemented")
 }
 func (UnimplementedRoomServiceServer) ListRooms(context.Context, *ListRoomsRequest) (*ListRoomsResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ListRooms not implemented")
@@ -988,6 +1024,24 @@ func _RoomService_SetRole_Handler(srv interface{}, ctx context.Context, dec func
 	return interceptor(ctx, in, info, handler)
 }
 
+func _RoomService_PreviewChange_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(PreviewChangeRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(RoomServiceServer).PreviewChange(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: RoomService_PreviewChange_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(RoomServiceServer).PreviewChange(ctx, req.(*PreviewChangeRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _RoomService_ListRooms_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(ListRoomsRequest)
 	if err := dec(in); err != nil {
@@ -1138,6 +1192,10 @@ var RoomService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "SetRole",
 			Handler:    _RoomService_SetRole_Handler,
+		},
+		{
+			MethodName: "PreviewChange",
+			Handler:    _RoomService_PreviewChange_Handler,
 		},
 		{
 			MethodName: "ListRooms",

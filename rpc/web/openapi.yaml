@@ -852,6 +852,58 @@ paths:
             $ref: '#/definitions/UpdateSessionRequest'
       tags:
         - AccountService
+  /raftchat.v1.AccountService/GetOperation:
+    post:
+      summary: |-
+        GetOperation says what has become of an earlier call of the caller, for
+        example after its response was lost. It reads the newest state.
+      description: 'Callers: users. The application is not asked.'
+      operationId: AccountService_GetOperation
+      responses:
+        "200":
+          description: A successful response.
+          schema:
+            $ref: '#/definitions/GetOperationResponse'
+        default:
+          description: An error with code, message and details.
+          schema:
+            type: object
+      parameters:
+        - name: body
+          in: body
+          required: true
+          schema:
+            $ref: '#/definitions/GetOperationRequest'
+      tags:
+        - AccountService
+  /raftchat.v1.AccountService/CancelOperation:
+    post:
+      summary: |-
+        CancelOperation uses up an operation ID, unless its call has taken effect. So
+        the outcome is final, and never OPEN. A request that is still on its way then
+        fails with OPERATION_MISMATCH.
+      description: |-
+        Callers: users. The application is not asked.
+
+        Retry: safe.
+      operationId: AccountService_CancelOperation
+      responses:
+        "200":
+          description: A successful response.
+          schema:
+            $ref: '#/definitions/CancelOperationResponse'
+        default:
+          description: An error with code, message and details.
+          schema:
+            type: object
+      parameters:
+        - name: body
+          in: body
+          required: true
+          schema:
+            $ref: '#/definitions/CancelOperationRequest'
+      tags:
+        - AccountService
   /raftchat.v1.MessageService/Send:
     post:
       summary: |-
@@ -1812,6 +1864,36 @@ paths:
             $ref: '#/definitions/raftchat.v1.SetRoleRequest'
       tags:
         - RoomService
+  /raftchat.v1.RoomService/PreviewChange:
+    post:
+      summary: |-
+        PreviewChange says what a request would do now, and changes nothing. Show the
+        result to the user, and then send the request with the returned Expectation.
+        The cluster then does nothing that the user has not agreed to.
+      description: |-
+        Callers: members of the room, and invited users. The role of another user
+        needs a moderator. The application is asked as for GetRoom.
+
+        Reasons: those of the request, including CHANGED_ELSEWHERE (ABORTED) if it
+        expects another role. The consequences that it expects are ignored.
+      operationId: RoomService_PreviewChange
+      responses:
+        "200":
+          description: A successful response.
+          schema:
+            $ref: '#/definitions/raftchat.v1.PreviewChangeResponse'
+        default:
+          description: An error with code, message and details.
+          schema:
+            type: object
+      parameters:
+        - name: body
+          in: body
+          required: true
+          schema:
+            $ref: '#/definitions/raftchat.v1.PreviewChangeRequest'
+      tags:
+        - RoomService
   /raftchat.v1.RoomService/ListRooms:
     post:
       summary: |-
@@ -1908,8 +1990,9 @@ paths:
         the guests of an application, unless they are moderators of the room. They
         see only bots, and the members who have sent a message, reacted or been
         mentioned there; with Rules.hide_history, only since the caller has joined.
-        All methods and events follow this rule, and treat the other members like
-        users who do not exist.
+        Those who were members when Rules.send gave the room its audience also still
+        see each other. All methods and events follow this rule, and treat the other
+        members like users who do not exist.
 
         Callers: members of the room, who can also list the invited and the banned
         users. Invited users can list only the owner and the moderators, and must
@@ -2445,6 +2528,31 @@ paths:
           required: true
           schema:
             $ref: '#/definitions/admin.v1.DeleteRoomRequest'
+      tags:
+        - AdminService
+  /raftchat.admin.v1.AdminService/PreviewChange:
+    post:
+      summary: |-
+        PreviewChange says what a request would do now, and changes nothing; see
+        raftchat.v1.RoomService.PreviewChange. A user of the application who has no
+        account yet gets one, as with SetRole.
+      description: 'Reasons: those of the request.'
+      operationId: AdminService_PreviewChange
+      responses:
+        "200":
+          description: A successful response.
+          schema:
+            $ref: '#/definitions/admin.v1.PreviewChangeResponse'
+        default:
+          description: An error with code, message and details.
+          schema:
+            type: object
+      parameters:
+        - name: body
+          in: body
+          required: true
+          schema:
+            $ref: '#/definitions/admin.v1.PreviewChangeRequest'
       tags:
         - AdminService
   /raftchat.admin.v1.AdminService/DeleteMessages:
@@ -3412,6 +3520,20 @@ definitions:
         description: End the block instead.
   BlockAccountResponse:
     type: object
+  CancelOperationRequest:
+    type: object
+    properties:
+      id:
+        type: string
+        description: The operation_id of the earlier call.
+  CancelOperationResponse:
+    type: object
+    properties:
+      outcome:
+        $ref: '#/definitions/OperationOutcome'
+      receipt:
+        $ref: '#/definitions/Receipt'
+        description: Set if a Send is DONE.
   ChangePasswordRequest:
     type: object
     properties:
@@ -3429,6 +3551,33 @@ definitions:
       token:
         type: string
         description: The token for all later calls, as in LoginResponse.
+  Consequences:
+    type: object
+    properties:
+      deletesRoom:
+        type: boolean
+        description: The room is deleted with its messages, for example with its last
+          member.
+      deletesRecord:
+        type: boolean
+        description: The deleted room keeps a record; see Room.keeps_versions.
+      newOwner:
+        type: string
+        description: |-
+          The name of the next owner. It is empty if the room is left without an owner,
+          and not set if the owner stays.
+      endedInvitations:
+        type: integer
+        format: int64
+        description: |-
+          The number of invitations that end because their inviters lose the right to
+          invite. The count examines at most 1,000 invitations.
+      retention:
+        type: string
+        description: If it is set, the room has messages above this age, which now
+          expire.
+    description: Consequences are the effects of a request that its caller cannot
+      undo.
   CreateAccountRequest:
     type: object
     properties:
@@ -3544,6 +3693,20 @@ definitions:
         type: string
         description: The same with erase, which also concerns deleted accounts with
           this name.
+      ownedRooms:
+        $ref: '#/definitions/RoomSample'
+        description: The rooms that the account owns, and that get another owner or
+          none.
+      abandonedRooms:
+        $ref: '#/definitions/RoomSample'
+        description: |-
+          The private rooms of which the account is the last member. Each is deleted
+          once none of its authors has an account.
+      deletedDirectRooms:
+        type: integer
+        format: int64
+        description: The number of direct rooms that are deleted, because they have
+          no other user.
     description: DeletionPreview is what DeleteAccount would find for a name.
   EnsureRoomRequest:
     type: object
@@ -3650,6 +3813,34 @@ definitions:
           supplied.
   EnsureUserResponse:
     type: object
+  Expectation:
+    type: object
+    properties:
+      role:
+        $ref: '#/definitions/MemberRole'
+        description: |-
+          The present role of the user whom the request names, or of the caller for
+          LeaveRoom. UNSPECIFIED accepts each role.
+      keepsVersions:
+        type: boolean
+        description: |-
+          The present Room.keeps_versions and Room.legal_hold. A field that is not set
+          accepts both values. Only operators and the application can expect a hold.
+      legalHold:
+        type: boolean
+      consequences:
+        $ref: '#/definitions/Consequences'
+        description: |-
+          The request may have these consequences, or fewer. Without the field, it may
+          have none.
+    description: |-
+      Expectation keeps a request from acting on a state that its user has not seen.
+      For example, "revoke the invitation" expects the role INVITED, and so cannot
+      remove a user who has joined meanwhile.
+
+      A request that does not meet its expectation has no effect, and fails with
+      CHANGED_ELSEWHERE (ABORTED). A request without one acts on any state. Below
+      feature level 4, the node checks just before the change, and not atomically.
   ExportAccountRequest:
     type: object
     properties:
@@ -3834,6 +4025,20 @@ definitions:
         description: |-
           Without the fields that depend on a user. Its field archived says whether
           EnsureRoom has archived the room, and no message has followed.
+  GetOperationRequest:
+    type: object
+    properties:
+      id:
+        type: string
+        description: The operation_id of the earlier call.
+  GetOperationResponse:
+    type: object
+    properties:
+      outcome:
+        $ref: '#/definitions/OperationOutcome'
+      receipt:
+        $ref: '#/definitions/Receipt'
+        description: Set if a Send is DONE.
   GetOwnAccountRequest:
     type: object
   GetOwnAccountResponse:
@@ -4475,6 +4680,9 @@ definitions:
         type: string
       roomId:
         type: string
+      expected:
+        $ref: '#/definitions/Expectation'
+        description: What the caller has seen, and accepts.
   LeaveRoomResponse:
     type: object
   ListBlockedAccountsRequest:
@@ -4977,6 +5185,11 @@ definitions:
         description: |-
           The current profiles of the first 8 mentioned users, without pictures. Not
           set in exports, reports and the events of sinks.
+      keepsReadMarker:
+        type: boolean
+        description: |-
+          Whether the message does not show that its sender has read the earlier ones;
+          see SendRequest.seen_seq. It never counts as unread for its sender.
     description: Message is a message in a room.
   MessageFilter:
     type: string
@@ -5116,6 +5329,23 @@ definitions:
       room:
         $ref: '#/definitions/Room'
         description: The room after the call.
+  OperationOutcome:
+    type: string
+    enum:
+      - OPERATION_OUTCOME_UNSPECIFIED
+      - OPERATION_OUTCOME_OPEN
+      - OPERATION_OUTCOME_DONE
+      - OPERATION_OUTCOME_CANCELED
+      - OPERATION_OUTCOME_FORGOTTEN
+    default: OPERATION_OUTCOME_UNSPECIFIED
+    description: |-
+      OperationOutcome says what has become of the calls with an operation ID.
+
+       - OPERATION_OUTCOME_OPEN: No call has taken effect so far, but one still can.
+       - OPERATION_OUTCOME_DONE: A call has taken effect.
+       - OPERATION_OUTCOME_CANCELED: No call has taken effect, and none will.
+       - OPERATION_OUTCOME_FORGOTTEN: The ID is more than 24 hours old, and the cluster no longer knows its outcome.
+      No further call will take effect.
   Order:
     type: string
     enum:
@@ -5489,6 +5719,11 @@ definitions:
       resolution:
         type: string
         description: A note for other operators. At most 1,024 bytes.
+      expected:
+        $ref: '#/definitions/Expectation'
+        description: |-
+          If it is set, even without a field, the call fails with CHANGED_ELSEWHERE for a
+          report that is already resolved.
   ResolveReportResponse:
     type: object
   Role:
@@ -5550,8 +5785,8 @@ definitions:
         format: uint64
         description: |-
           The read marker of the caller. Messages up to this sequence number count as
-          read. Joining the room or sending a message moves the marker to the last
-          message. Joining also moves the markers in the threads of the room.
+          read. Joining the room moves the marker to the last message, also in the
+          threads of the room. So does sending a message; see SendRequest.seen_seq.
       unread:
         type: string
         format: uint64
@@ -5670,6 +5905,11 @@ definitions:
         description: |-
           See raftchat.admin.v1.AdminService.SetRecordKeeping. Only set for operators
           and the application.
+      hasVersions:
+        type: boolean
+        description: |-
+          Whether the room keeps no versions any more, but still has some. Only set in
+          the lists of operators.
     description: Room is a conversation.
   RoomKind:
     type: string
@@ -5708,6 +5948,18 @@ definitions:
 
       A user who leaves the parent loses its threads, without an event for each
       thread. The user follows these threads again after joining again.
+  RoomSample:
+    type: object
+    properties:
+      count:
+        type: integer
+        format: int64
+      names:
+        type: array
+        items:
+          type: string
+        description: At most five.
+    description: RoomSample counts rooms, and names the first ones.
   Rules:
     type: object
     properties:
@@ -5957,6 +6209,14 @@ definitions:
         description: |-
           See Message.choices. At most 10 labels of 1 to 80 bytes, after the cleaning
           that AccountService describes. Callers who can set stream can set them.
+      seenSeq:
+        type: string
+        format: uint64
+        description: |-
+          The last message of the target that the sender has seen, or 0 for none. The
+          read marker of the sender then moves only that far, so messages that have
+          arrived meanwhile stay unread. Without the field, and below feature level 4,
+          the marker moves to the new message. A retry may have another value.
   SendResponse:
     type: object
     properties:
@@ -6033,6 +6293,9 @@ definitions:
       legalHold:
         type: boolean
         description: True also sets keep_versions, which stays set after the hold.
+      expected:
+        $ref: '#/definitions/Expectation'
+        description: What the caller has seen, and accepts.
     description: SetRecordKeepingRequest changes only the fields that are set.
   SetRecordKeepingResponse:
     type: object
@@ -6313,6 +6576,9 @@ definitions:
         description: |-
           The rules to change, such as "slow_mode". It works like
           UpdateNotificationSettingsRequest.update_mask.
+      expected:
+        $ref: '#/definitions/Expectation'
+        description: What the caller has seen, and accepts.
     description: |-
       UpdateRoomRequest has new values for a room, with the limits of
       CreateRoomRequest. A field that is not set does not change. An empty string
@@ -6468,6 +6734,9 @@ definitions:
         type: string
       roomId:
         type: string
+      expected:
+        $ref: '#/definitions/Expectation'
+        description: What the caller has seen, and accepts.
   admin.v1.DeleteRoomResponse:
     type: object
   admin.v1.GetSettingsRequest:
@@ -6577,6 +6846,31 @@ definitions:
           that depend on a user are never set.
       nextPageToken:
         type: string
+  admin.v1.PreviewChangeRequest:
+    type: object
+    properties:
+      setRole:
+        $ref: '#/definitions/admin.v1.SetRoleRequest'
+      setRecordKeeping:
+        $ref: '#/definitions/SetRecordKeepingRequest'
+      deleteRoom:
+        $ref: '#/definitions/admin.v1.DeleteRoomRequest'
+  admin.v1.PreviewChangeResponse:
+    type: object
+    properties:
+      expected:
+        $ref: '#/definitions/Expectation'
+        description: The present state and the consequences. Pass it unchanged in
+          the request.
+      invitedUsers:
+        type: array
+        items:
+          type: string
+        description: Up to five of the users whose invitations end.
+      room:
+        $ref: '#/definitions/Room'
+        description: The room before the change, without the fields that depend on
+          a user.
   admin.v1.SetRoleRequest:
     type: object
     properties:
@@ -6596,6 +6890,9 @@ definitions:
           End a ban, and have no effect on a user who is not banned. role must be
           NONE. The caller's list of members may be outdated, so a removal never ends
           a ban, and the end of a ban never removes a member.
+      expected:
+        $ref: '#/definitions/Expectation'
+        description: What the caller has seen, and accepts.
   admin.v1.SetRoleResponse:
     type: object
   admin.v1.UpdateAccountRequest:
@@ -6684,6 +6981,9 @@ definitions:
         type: string
       roomId:
         type: string
+      expected:
+        $ref: '#/definitions/Expectation'
+        description: What the caller has seen, and accepts.
   raftchat.v1.DeleteRoomResponse:
     type: object
   raftchat.v1.GetSettingsRequest:
@@ -6819,6 +7119,12 @@ definitions:
       archived:
         type: boolean
         description: List the archived rooms instead of the active ones.
+      unread:
+        type: boolean
+        description: |-
+          List only the active rooms that add to GetUnreadCount, by themselves or by a
+          thread, and those that the caller has marked as unread. It is ignored with
+          archived.
   raftchat.v1.ListRoomsResponse:
     type: object
     properties:
@@ -6839,6 +7145,29 @@ definitions:
           SubscribeRequest.cursor has all later changes, so a client can show its
           rooms before the stream is open. Only set in the first page of the active
           rooms.
+  raftchat.v1.PreviewChangeRequest:
+    type: object
+    properties:
+      leaveRoom:
+        $ref: '#/definitions/LeaveRoomRequest'
+      setRole:
+        $ref: '#/definitions/raftchat.v1.SetRoleRequest'
+      updateRoom:
+        $ref: '#/definitions/UpdateRoomRequest'
+      deleteRoom:
+        $ref: '#/definitions/raftchat.v1.DeleteRoomRequest'
+  raftchat.v1.PreviewChangeResponse:
+    type: object
+    properties:
+      expected:
+        $ref: '#/definitions/Expectation'
+        description: The present state and the consequences. Pass it unchanged in
+          the request.
+      invitedUsers:
+        type: array
+        items:
+          type: string
+        description: Up to five of the users whose invitations end.
   raftchat.v1.SetRoleRequest:
     type: object
     properties:
@@ -6858,6 +7187,9 @@ definitions:
           End a ban, and have no effect on a user who is not banned. role must be
           NONE. The caller's list of members may be outdated, so a removal never ends
           a ban, and the end of a ban never removes a member.
+      expected:
+        $ref: '#/definitions/Expectation'
+        description: What the caller has seen, and accepts.
   raftchat.v1.SetRoleResponse:
     type: object
   raftchat.v1.UpdateAccountRequest:

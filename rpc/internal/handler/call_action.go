@@ -59,6 +59,20 @@ func (s *Service) authorizeByHook(ctx context.Context, method string, req any) (
 	if callerFromContext(ctx) == (state.Actor{}) { // the method needs no authentication
 		return ctx, nil
 	}
+
+	// Applications that list the allowed methods need not know these.
+	switch r := req.(type) {
+	case *chatpb.GetOperationRequest, *chatpb.CancelOperationRequest:
+		return ctx, nil
+	case *chatpb.PreviewChangeRequest:
+		change := previewedChange(r)
+		if change == nil {
+			return nil, errNoChange
+		}
+		method = chatpb.RoomService_GetRoom_FullMethodName
+		req = &chatpb.GetRoomRequest{RoomId: change.GetRoomId()}
+	}
+
 	if err := s.checkReach(ctx, req); err != nil {
 		return nil, err
 	}
@@ -268,37 +282,46 @@ func (s *Service) propose(ctx context.Context, c *state.Command) (*state.Result,
 	return result, nil
 }
 
-// proposeChecked is proposeCommand with a rule for users that the state does not
-// enforce. check reads the newest state, and returns an error to reject the
-// call. The rule does not apply to privileged calls.
+// proposeChecked is proposeCommand with checkUserRule.
+func (s *Service) proposeChecked(
+	ctx context.Context, operationID string, payload proto.Message, check func(*state.View) error,
+) error {
+	ctx, err := s.checkUserRule(ctx, operationID, check)
+	if err == nil {
+		_, err = s.proposeCommand(ctx, operationID, payload)
+	}
+	return err
+}
+
+// checkUserRule checks a rule for users that the state does not enforce, and
+// returns the context for the proposal. check reads the newest state, and returns
+// an error to reject the call. The rule does not apply to privileged calls.
 //
 // The state may have changed since an earlier attempt passed the check. So a
 // rejection takes the same path as one by the application, on which a retry
 // gets the result of that attempt; see prepareProposal.
-func (s *Service) proposeChecked(
-	ctx context.Context, operationID string, payload proto.Message, check func(*state.View) error,
-) error {
-	var rejection error
-	if !isPrivileged(ctx) && !isRejectedRetry(ctx) {
-		if err := s.waitLinearizable(ctx); err != nil {
-			return err
-		}
-		if err := s.withQueuedView(ctx, func(v *state.View) error {
-			rejection = check(v)
-			return v.Err()
-		}); err != nil {
-			return err
-		}
+func (s *Service) checkUserRule(
+	ctx context.Context, operationID string, check func(*state.View) error,
+) (context.Context, error) {
+	if isPrivileged(ctx) || isRejectedRetry(ctx) {
+		return ctx, nil
+	}
+	if err := s.waitLinearizable(ctx); err != nil {
+		return nil, err
 	}
 
-	if rejection != nil {
-		if operationID == "" {
-			return rejection
-		}
-		ctx = context.WithValue(ctx, hookCallKey{}, &hookCall{rejection: rejection})
+	var rejection error
+	if err := s.withQueuedView(ctx, func(v *state.View) error {
+		rejection = check(v)
+		return v.Err()
+	}); err != nil {
+		return nil, err
 	}
-	_, err := s.proposeCommand(ctx, operationID, payload)
-	return err
+
+	if rejection == nil || operationID == "" {
+		return ctx, rejection
+	}
+	return context.WithValue(ctx, hookCallKey{}, &hookCall{rejection: rejection}), nil
 }
 
 // prepareProposal returns the command that goes into the log for c.

@@ -281,6 +281,11 @@ func costRows(p *product) []costRow {
 		{owner, "ban", &chatpb.SetRoleRequest{RoomId: hall, User: "yvonne", Role: banned}, flat},
 		{owner, "", &chatpb.UpdateRoomRequest{RoomId: hall, Name: new("lobby")}, flat},
 		{owner, "rules", &chatpb.UpdateRoomRequest{RoomId: forum, Rules: &chatpb.Rules{Invite: moderator}}, flat},
+		{owner, "", &chatpb.PreviewChangeRequest{Change: &chatpb.PreviewChangeRequest_LeaveRoom{
+			LeaveRoom: &chatpb.LeaveRoomRequest{RoomId: hall},
+		}}, flat},
+		{alice, "", &chatpb.GetOperationRequest{Id: "00000000000000000000000000"}, flat},
+		{alice, "", &chatpb.CancelOperationRequest{Id: "00000000000000000000000000"}, flat},
 		{owner, "", &chatpb.LeaveRoomRequest{RoomId: forum}, flat},
 
 		// Manage the account.

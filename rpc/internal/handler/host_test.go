@@ -22,8 +22,8 @@ func TestSchema_OperationIDAtTopLevel(t *testing.T) {
 			for i := range f.Services().Len() {
 				methods := f.Services().Get(i).Methods()
 				for j := range methods.Len() {
-					m := methods.Get(j) // a client stream carries whole requests
-					if !m.IsStreamingClient() && m.Input().Fields().ByName("operation_id") == nil && hasOperationID(m.Input()) {
+					m := methods.Get(j) // a client stream and a preview carry whole requests
+					if !m.IsStreamingClient() && m.Name() != "PreviewChange" && m.Input().Fields().ByName("operation_id") == nil && hasOperationID(m.Input()) {
 						t.Errorf("%s has only a nested operation_id", m.Input().FullName())
 					}
 				}

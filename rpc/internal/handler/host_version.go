@@ -24,7 +24,7 @@ func (s adminService) SetRecordKeeping(
 	}
 
 	change := &state.AdminSetRecordKeeping{Room: id, KeepVersions: r.KeepVersions, LegalHold: r.LegalHold}
-	if err := s.proposeChange(ctx, r, change); err != nil {
+	if err := s.proposeExpecting(ctx, r, change); err != nil {
 		return nil, err
 	}
 

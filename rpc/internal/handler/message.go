@@ -47,7 +47,12 @@ func (s *Service) newSendCommand(ctx context.Context, r *chatpb.SendRequest) (*s
 		return nil, err
 	}
 	payload.HideAudience = s.hidesAudience(ctx, payload.Mentions)
-	return newCommand(callerFromContext(ctx), r.OperationId, payload)
+
+	command, err := newCommand(callerFromContext(ctx), r.OperationId, payload)
+	if err == nil && r.SeenSeq != nil && s.hasLevel(state.SeenLevel) {
+		command.SeenSeq = new(*r.SeenSeq)
+	}
+	return command, err
 }
 
 // hidesAudience returns the field HideAudience for a message of the caller. It

@@ -115,6 +115,27 @@ func (s roomService) GetRoom(ctx context.Context, r *chatpb.GetRoomRequest) (*ch
 }
 
 func (s roomService) UpdateRoom(ctx context.Context, r *chatpb.UpdateRoomRequest) (*chatpb.UpdateRoomResponse, error) {
+	command, err := newUpdateRoom(r)
+	if err != nil {
+		return nil, err
+	}
+
+	checked, err := s.checkUserRule(ctx, r.OperationId, func(v *state.View) error {
+		return v.CheckRoomTexts(callerFromContext(ctx).Account, command)
+	})
+	if err == nil {
+		err = s.proposeExpecting(checked, r, command)
+	}
+	if err != nil {
+		return nil, explainTakenRoomName(err)
+	}
+
+	room, err := s.readChangedRoom(ctx, command.Room)
+	return &chatpb.UpdateRoomResponse{Room: room}, err
+}
+
+// newUpdateRoom validates a request, and returns the payload of its command.
+func newUpdateRoom(r *chatpb.UpdateRoomRequest) (*state.UpdateRoom, error) {
 	id, err := parseRoomID(r.RoomId)
 	if err != nil {
 		return nil, err
@@ -142,20 +163,7 @@ func (s roomService) UpdateRoom(ctx context.Context, r *chatpb.UpdateRoomRequest
 		command.Name = &name
 		command.Skeleton = skeleton
 	}
-	err = checkRoomFields(command.Rules, r.GetDisplayName(), r.GetTopic(), r.GetAvatarUri(), r.GetData())
-	if err != nil {
-		return nil, err
-	}
-
-	err = s.proposeChecked(ctx, r.OperationId, command, func(v *state.View) error {
-		return v.CheckRoomTexts(callerFromContext(ctx).Account, command)
-	})
-	if err != nil {
-		return nil, explainTakenRoomName(err)
-	}
-
-	room, err := s.readChangedRoom(ctx, id)
-	return &chatpb.UpdateRoomResponse{Room: room}, err
+	return command, checkRoomFields(command.Rules, r.GetDisplayName(), r.GetTopic(), r.GetAvatarUri(), r.GetData())
 }
 
 func (s roomService) DeleteRoom(ctx context.Context, r *chatpb.DeleteRoomRequest) (*chatpb.DeleteRoomResponse, error) {
@@ -165,7 +173,7 @@ func (s roomService) DeleteRoom(ctx context.Context, r *chatpb.DeleteRoomRequest
 	}
 
 	started := time.Now()
-	if _, err = s.proposeCommand(ctx, r.OperationId, &state.DeleteRoom{Room: id}); err != nil {
+	if err := s.proposeExpecting(ctx, r, &state.DeleteRoom{Room: id}); err != nil {
 		return nil, err
 	}
 
@@ -177,6 +185,15 @@ func (s roomService) DeleteRoom(ctx context.Context, r *chatpb.DeleteRoomRequest
 }
 
 func (s roomService) SetRole(ctx context.Context, r *chatpb.SetRoleRequest) (*chatpb.SetRoleResponse, error) {
+	command, err := s.newSetRole(r)
+	if err != nil {
+		return nil, err
+	}
+	return &chatpb.SetRoleResponse{}, s.proposeExpecting(ctx, r, command)
+}
+
+// newSetRole validates a request, and returns the payload of its command.
+func (s roomService) newSetRole(r *chatpb.SetRoleRequest) (*state.SetRole, error) {
 	id, err := parseRoomID(r.RoomId)
 	if err != nil {
 		return nil, err
@@ -191,10 +208,7 @@ func (s roomService) SetRole(ctx context.Context, r *chatpb.SetRoleRequest) (*ch
 	if err := checkEndBan(r.EndBan, r.Role); err != nil {
 		return nil, err
 	}
-
-	command := &state.SetRole{Room: id, Name: name, Role: state.Role(r.Role), EndBan: r.EndBan}
-	_, err = s.proposeCommand(ctx, r.OperationId, command)
-	return &chatpb.SetRoleResponse{}, err
+	return &state.SetRole{Room: id, Name: name, Role: state.Role(r.Role), EndBan: r.EndBan}, nil
 }
 
 // checkEndBan validates the field end_ban of a request that sets a role.
@@ -277,8 +291,7 @@ func (s roomService) LeaveRoom(ctx context.Context, r *chatpb.LeaveRoomRequest) 
 	if err != nil {
 		return nil, err
 	}
-	_, err = s.proposeCommand(ctx, r.OperationId, &state.LeaveRoom{Room: id})
-	return &chatpb.LeaveRoomResponse{}, err
+	return &chatpb.LeaveRoomResponse{}, s.proposeExpecting(ctx, r, &state.LeaveRoom{Room: id})
 }
 
 // addRooms returns a function that adds rooms to a page, and returns false when

@@ -38,13 +38,23 @@ func (s roomService) ListRooms(ctx context.Context, r *chatpb.ListRoomsRequest) 
 	err = s.withQueuedView(ctx, func(v *state.View) (err error) {
 		if r.PageToken == "" {
 			resp.Cursor = cursor.Cursor{Cluster: v.ClusterID(), Position: cursor.EndOf(v.Applied())}.String()
-			ids, _ = v.RoomOrder(account) // Rooms returns the error
+			ids = s.readRoomOrder(v, account, r.Unread)
 		}
 		ids, err = v.Rooms(account, ids, maxExaminedRecords, s.addRooms(ctx, v, &resp.Rooms, size))
 		return err
 	})
 	resp.NextPageToken = encodeRoomsToken(r, ids)
 	return resp, err
+}
+
+// readRoomOrder returns the rooms of all pages. The view keeps an error.
+func (s roomService) readRoomOrder(v *state.View, account uint64, onlyUnread bool) (ids []uint64) {
+	if onlyUnread {
+		ids, _ = v.UnreadRoomOrder(account, max(s.nowMS(), v.TimeMS()))
+	} else {
+		ids, _ = v.RoomOrder(account)
+	}
+	return ids
 }
 
 func (s roomService) listArchivedRooms(

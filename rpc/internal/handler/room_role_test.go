@@ -39,6 +39,11 @@ var roomCalls = map[string]roomCall{
 		_, err := chatpb.NewRoomServiceClient(h.conn).DeleteRoom(ctx, &chatpb.DeleteRoomRequest{RoomId: room})
 		return err
 	}},
+	"PreviewChange": {state.RoleModerator, func(ctx context.Context, h *testHost, room string) error {
+		ban := &chatpb.SetRoleRequest{RoomId: room, User: "member", Role: chatpb.MemberRole_MEMBER_ROLE_BANNED}
+		_, err := chatpb.NewRoomServiceClient(h.conn).PreviewChange(ctx, &chatpb.PreviewChangeRequest{Change: &chatpb.PreviewChangeRequest_SetRole{SetRole: ban}})
+		return err
+	}},
 	"SetRole, invite":   {state.RoleMember, setRoleCall("guest", chatpb.MemberRole_MEMBER_ROLE_INVITED)},
 	"SetRole, ban":      {state.RoleModerator, setRoleCall("member", chatpb.MemberRole_MEMBER_ROLE_BANNED)},
 	"SetRole, promote":  {state.RoleOwner, setRoleCall("member", chatpb.MemberRole_MEMBER_ROLE_MODERATOR)},
@@ -166,7 +171,7 @@ func (c roomCall) wantRejection(name string, kind state.RoomKind, role state.Rol
 // wantThreadRejection is wantRejection for a thread in a room of this kind.
 func (c roomCall) wantThreadRejection(name string, kind state.RoomKind, role state.Role) (codes.Code, string) {
 	switch method, _, _ := strings.Cut(name, ","); method {
-	case "UpdateRoom", "DeleteRoom", "SetRole", "JoinRoom", "LeaveRoom", "ArchiveRoom":
+	case "UpdateRoom", "DeleteRoom", "SetRole", "JoinRoom", "LeaveRoom", "ArchiveRoom", "PreviewChange":
 		return codes.NotFound, "NO_SUCH_ROOM"
 	}
 	c.lowest = max(c.lowest, state.RoleReader)

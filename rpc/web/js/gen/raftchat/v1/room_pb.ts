@@ -15,7 +15,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file raftchat/v1/room.proto.
  */
 export const file_raftchat_v1_room: GenFile = /*@__PURE__*/
-  fileDesc("ChZyYWZ0Y2hhdC92MS9yb29tLnByb3RvEgtyYWZ0Y2hhdC52MSL3BQoEUm9vbRIKCgJpZBgBIAEoCRIjCgRraW5kGAIgASgOMhUucmFmdGNoYXQudjEuUm9vbUtpbmQSDAoEbmFtZRgDIAEoCRIMCgRwZWVyGAQgASgJEi8KC2NyZWF0ZV90aW1lGAUgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIPCgdtZW1iZXJzGAYgASgEEhAKCGxhc3Rfc2VxGAcgASgEEhAKCHJlYWRfc2VxGAggASgEEg4KBnVucmVhZBgJIAEoBBINCgV0b3BpYxgKIAEoCRISCgphdmF0YXJfdXJpGAsgASgJEgwKBGRhdGEYDCABKAkSIQoFcnVsZXMYDiABKAsyEi5yYWZ0Y2hhdC52MS5SdWxlcxIRCglmaXJzdF9zZXEYDyABKAQSLwoLZGVsZXRlX3RpbWUYESABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEiUKBHJvbGUYEiABKA4yFy5yYWZ0Y2hhdC52MS5NZW1iZXJSb2xlEhcKD3VucmVhZF9tZW50aW9ucxgTIAEoBBIUCgxkaXNwbGF5X25hbWUYFSABKAkSKgoMbGFzdF9tZXNzYWdlGBYgASgLMhQucmFmdGNoYXQudjEuTWVzc2FnZRIPCgdpbnZpdGVyGBcgASgJEisKC3RocmVhZF9yb290GBAgASgLMhYucmFmdGNoYXQudjEuTWVzc2FnZUlkEkAKFW5vdGlmaWNhdGlvbl9zZXR0aW5ncxgUIAEoCzIhLnJhZnRjaGF0LnYxLk5vdGlmaWNhdGlvblNldHRpbmdzEgsKA2tleRgtIAEoCRIQCghhcmNoaXZlZBgyIAEoCBIVCg1vdGhlcl9tZW1iZXJzGDMgAygJEhgKEGF2YXRhcl9mcm9tX2hvc3QYNCABKAgSFgoOaGlkZXNfYXVkaWVuY2UYNSABKAgSFgoOa2VlcHNfdmVyc2lvbnMYNyABKAgSEgoKbGVnYWxfaG9sZBg4IAEoCCKhAQoUTm90aWZpY2F0aW9uU2V0dGluZ3MSLQoFbGV2ZWwYASABKA4yHi5yYWZ0Y2hhdC52MS5Ob3RpZmljYXRpb25MZXZlbBIxCg1tdXRlX2VuZF90aW1lGAIgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIVCg1tYXJrZWRfdW5yZWFkGAMgASgIEhAKCGZhdm9yaXRlGAQgASgIIroDCgVSdWxlcxIlCgRzZW5kGAEgASgOMhcucmFmdGNoYXQudjEuTWVtYmVyUm9sZRInCgZpbnZpdGUYAiABKA4yFy5yYWZ0Y2hhdC52MS5NZW1iZXJSb2xlEicKBnVwZGF0ZRgDIAEoDjIXLnJhZnRjaGF0LnYxLk1lbWJlclJvbGUSJgoFcmVhY3QYBCABKA4yFy5yYWZ0Y2hhdC52MS5NZW1iZXJSb2xlEjEKEG1lbnRpb25fZXZlcnlvbmUYBSABKA4yFy5yYWZ0Y2hhdC52MS5NZW1iZXJSb2xlEiQKA3BpbhgGIAEoDjIXLnJhZnRjaGF0LnYxLk1lbWJlclJvbGUSLAoJc2xvd19tb2RlGAcgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEhQKDGhpZGVfaGlzdG9yeRgIIAEoCBIsCglyZXRlbnRpb24YCSABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SLQoMdGhyZWFkX3JlcGx5GAogASgOMhcucmFmdGNoYXQudjEuTWVtYmVyUm9sZRIWCg5ndWVzdHNfYWxsb3dlZBgLIAEoCCI7ChVPcGVuRGlyZWN0Um9vbVJlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEgwKBG5hbWUYAiABKAkiOQoWT3BlbkRpcmVjdFJvb21SZXNwb25zZRIfCgRyb29tGAEgASgLMhEucmFmdGNoYXQudjEuUm9vbSLGAQoRQ3JlYXRlUm9vbVJlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEgwKBG5hbWUYAiABKAkSIwoEa2luZBgDIAEoDjIVLnJhZnRjaGF0LnYxLlJvb21LaW5kEg0KBXRvcGljGAQgASgJEhIKCmF2YXRhcl91cmkYBSABKAkSDAoEZGF0YRgGIAEoCRIhCgVydWxlcxgHIAEoCzISLnJhZnRjaGF0LnYxLlJ1bGVzEhQKDGRpc3BsYXlfbmFtZRgIIAEoCSI1ChJDcmVhdGVSb29tUmVzcG9uc2USHwoEcm9vbRgBIAEoCzIRLnJhZnRjaGF0LnYxLlJvb20iMwoOR2V0Um9vbVJlcXVlc3QSDwoHcm9vbV9pZBgBIAEoCRIQCghyb29tX2tleRgtIAEoCSIyCg9HZXRSb29tUmVzcG9uc2USHwoEcm9vbRgBIAEoCzIRLnJhZnRjaGF0LnYxLlJvb20itwIKEVVwZGF0ZVJvb21SZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIPCgdyb29tX2lkGAIgASgJEhEKBG5hbWUYAyABKAlIAIgBARISCgV0b3BpYxgEIAEoCUgBiAEBEhcKCmF2YXRhcl91cmkYBSABKAlIAogBARIRCgRkYXRhGAYgASgJSAOIAQESIQoFcnVsZXMYByABKAsyEi5yYWZ0Y2hhdC52MS5SdWxlcxIZCgxkaXNwbGF5X25hbWUYCCABKAlIBIgBARIuCgpydWxlc19tYXNrGAkgASgLMhouZ29vZ2xlLnByb3RvYnVmLkZpZWxkTWFza0IHCgVfbmFtZUIICgZfdG9waWNCDQoLX2F2YXRhcl91cmlCBwoFX2RhdGFCDwoNX2Rpc3BsYXlfbmFtZSI1ChJVcGRhdGVSb29tUmVzcG9uc2USHwoEcm9vbRgBIAEoCzIRLnJhZnRjaGF0LnYxLlJvb20ifQoOU2V0Um9sZVJlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEg8KB3Jvb21faWQYAiABKAkSDAoEdXNlchgDIAEoCRIlCgRyb2xlGAQgASgOMhcucmFmdGNoYXQudjEuTWVtYmVyUm9sZRIPCgdlbmRfYmFuGAUgASgIIhEKD1NldFJvbGVSZXNwb25zZSI6ChFEZWxldGVSb29tUmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSDwoHcm9vbV9pZBgCIAEoCSIUChJEZWxldGVSb29tUmVzcG9uc2UiUgoPSm9pblJvb21SZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIRCgdyb29tX2lkGAIgASgJSAASDgoEbmFtZRgDIAEoCUgAQgYKBHJvb20iMwoQSm9pblJvb21SZXNwb25zZRIfCgRyb29tGAEgASgLMhEucmFmdGNoYXQudjEuUm9vbSI5ChBMZWF2ZVJvb21SZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIPCgdyb29tX2lkGAIgASgJIhMKEUxlYXZlUm9vbVJlc3BvbnNlIkwKEkFyY2hpdmVSb29tUmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSDwoHcm9vbV9pZBgCIAEoCRIPCgdyZXN0b3JlGAMgASgIIhUKE0FyY2hpdmVSb29tUmVzcG9uc2UiFwoVR2V0VW5yZWFkQ291bnRSZXF1ZXN0IigKFkdldFVucmVhZENvdW50UmVzcG9uc2USDgoGdW5yZWFkGAEgASgNIksKEExpc3RSb29tc1JlcXVlc3QSEQoJcGFnZV9zaXplGAEgASgFEhIKCnBhZ2VfdG9rZW4YAiABKAkSEAoIYXJjaGl2ZWQYAyABKAgiXgoRTGlzdFJvb21zUmVzcG9uc2USIAoFcm9vbXMYASADKAsyES5yYWZ0Y2hhdC52MS5Sb29tEhcKD25leHRfcGFnZV90b2tlbhgCIAEoCRIOCgZjdXJzb3IYAyABKAkiTAoSU2VhcmNoUm9vbXNSZXF1ZXN0Eg8KB3BhdHRlcm4YASABKAkSEQoJcGFnZV9zaXplGAIgASgFEhIKCnBhZ2VfdG9rZW4YAyABKAkiUAoTU2VhcmNoUm9vbXNSZXNwb25zZRIgCgVyb29tcxgBIAMoCzIRLnJhZnRjaGF0LnYxLlJvb20SFwoPbmV4dF9wYWdlX3Rva2VuGAIgASgJIpsBChJMaXN0TWVtYmVyc1JlcXVlc3QSDwoHcm9vbV9pZBgBIAEoCRIRCglwYWdlX3NpemUYAiABKAUSEgoKcGFnZV90b2tlbhgDIAEoCRIlCgRyb2xlGAQgASgOMhcucmFmdGNoYXQudjEuTWVtYmVyUm9sZRIPCgdwYXR0ZXJuGAUgASgJEhUKDW1lbnRpb25fdGV4dHMYBiADKAkiVAoTTGlzdE1lbWJlcnNSZXNwb25zZRIkCgdtZW1iZXJzGAEgAygLMhMucmFmdGNoYXQudjEuTWVtYmVyEhcKD25leHRfcGFnZV90b2tlbhgCIAEoCSJjChJMaXN0VGhyZWFkc1JlcXVlc3QSDwoHcm9vbV9pZBgBIAEoCRIRCglwYWdlX3NpemUYAiABKAUSEgoKcGFnZV90b2tlbhgDIAEoCRIVCg1vbmx5X2ZvbGxvd2VkGAQgASgIIlIKE0xpc3RUaHJlYWRzUmVzcG9uc2USIgoHdGhyZWFkcxgBIAMoCzIRLnJhZnRjaGF0LnYxLlJvb20SFwoPbmV4dF9wYWdlX3Rva2VuGAIgASgJIr0BCiFVcGRhdGVOb3RpZmljYXRpb25TZXR0aW5nc1JlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEg8KB3Jvb21faWQYAiABKAkSQAoVbm90aWZpY2F0aW9uX3NldHRpbmdzGAMgASgLMiEucmFmdGNoYXQudjEuTm90aWZpY2F0aW9uU2V0dGluZ3MSLwoLdXBkYXRlX21hc2sYBCABKAsyGi5nb29nbGUucHJvdG9idWYuRmllbGRNYXNrIkUKIlVwZGF0ZU5vdGlmaWNhdGlvblNldHRpbmdzUmVzcG9uc2USHwoEcm9vbRgBIAEoCzIRLnJhZnRjaGF0LnYxLlJvb20iTwoGTWVtYmVyEgwKBG5hbWUYASABKAkSEAoIcmVhZF9zZXEYAiABKAQSJQoEcm9sZRgDIAEoDjIXLnJhZnRjaGF0LnYxLk1lbWJlclJvbGUqkQEKEU5vdGlmaWNhdGlvbkxldmVsEiIKHk5PVElGSUNBVElPTl9MRVZFTF9VTlNQRUNJRklFRBAAEhoKFk5PVElGSUNBVElPTl9MRVZFTF9BTEwQARIfChtOT1RJRklDQVRJT05fTEVWRUxfTUVOVElPTlMQAhIbChdOT1RJRklDQVRJT05fTEVWRUxfTk9ORRADKn4KCFJvb21LaW5kEhkKFVJPT01fS0lORF9VTlNQRUNJRklFRBAAEhQKEFJPT01fS0lORF9ESVJFQ1QQARIUChBST09NX0tJTkRfUFVCTElDEAISFQoRUk9PTV9LSU5EX1BSSVZBVEUQAxIUChBST09NX0tJTkRfVEhSRUFEEAQq6gEKCk1lbWJlclJvbGUSGwoXTUVNQkVSX1JPTEVfVU5TUEVDSUZJRUQQABIWChJNRU1CRVJfUk9MRV9CQU5ORUQQARIUChBNRU1CRVJfUk9MRV9OT05FEAISFwoTTUVNQkVSX1JPTEVfSU5WSVRFRBADEhYKEk1FTUJFUl9ST0xFX1JFQURFUhAEEhYKEk1FTUJFUl9ST0xFX01FTUJFUhAFEhkKFU1FTUJFUl9ST0xFX01PREVSQVRPUhAGEhUKEU1FTUJFUl9ST0xFX09XTkVSEAcSFgoSTUVNQkVSX1JPTEVfTk9CT0RZEAgyzgoKC1Jvb21TZXJ2aWNlEmAKDk9wZW5EaXJlY3RSb29tEiIucmFmdGNoYXQudjEuT3BlbkRpcmVjdFJvb21SZXF1ZXN0GiMucmFmdGNoYXQudjEuT3BlbkRpcmVjdFJvb21SZXNwb25zZSIFiOH9BgMSVAoKQ3JlYXRlUm9vbRIeLnJhZnRjaGF0LnYxLkNyZWF0ZVJvb21SZXF1ZXN0Gh8ucmFmdGNoYXQudjEuQ3JlYXRlUm9vbVJlc3BvbnNlIgWI4f0GAxJLCgdHZXRSb29tEhsucmFmdGNoYXQudjEuR2V0Um9vbVJlcXVlc3QaHC5yYWZ0Y2hhdC52MS5HZXRSb29tUmVzcG9uc2UiBYjh/QYBElQKClVwZGF0ZVJvb20SHi5yYWZ0Y2hhdC52MS5VcGRhdGVSb29tUmVxdWVzdBofLnJhZnRjaGF0LnYxLlVwZGF0ZVJvb21SZXNwb25zZSIFiOH9BgMSVAoKRGVsZXRlUm9vbRIeLnJhZnRjaGF0LnYxLkRlbGV0ZVJvb21SZXF1ZXN0Gh8ucmFmdGNoYXQudjEuRGVsZXRlUm9vbVJlc3BvbnNlIgWI4f0GAxJOCghKb2luUm9vbRIcLnJhZnRjaGF0LnYxLkpvaW5Sb29tUmVxdWVzdBodLnJhZnRjaGF0LnYxLkpvaW5Sb29tUmVzcG9uc2UiBYjh/QYDElEKCUxlYXZlUm9vbRIdLnJhZnRjaGF0LnYxLkxlYXZlUm9vbVJlcXVlc3QaHi5yYWZ0Y2hhdC52MS5MZWF2ZVJvb21SZXNwb25zZSIFiOH9BgMSVwoLQXJjaGl2ZVJvb20SHy5yYWZ0Y2hhdC52MS5BcmNoaXZlUm9vbVJlcXVlc3QaIC5yYWZ0Y2hhdC52MS5BcmNoaXZlUm9vbVJlc3BvbnNlIgWI4f0GAxJLCgdTZXRSb2xlEhsucmFmdGNoYXQudjEuU2V0Um9sZVJlcXVlc3QaHC5yYWZ0Y2hhdC52MS5TZXRSb2xlUmVzcG9uc2UiBYjh/QYDElEKCUxpc3RSb29tcxIdLnJhZnRjaGF0LnYxLkxpc3RSb29tc1JlcXVlc3QaHi5yYWZ0Y2hhdC52MS5MaXN0Um9vbXNSZXNwb25zZSIFiOH9BgESYAoOR2V0VW5yZWFkQ291bnQSIi5yYWZ0Y2hhdC52MS5HZXRVbnJlYWRDb3VudFJlcXVlc3QaIy5yYWZ0Y2hhdC52MS5HZXRVbnJlYWRDb3VudFJlc3BvbnNlIgWI4f0GARJXCgtTZWFyY2hSb29tcxIfLnJhZnRjaGF0LnYxLlNlYXJjaFJvb21zUmVxdWVzdBogLnJhZnRjaGF0LnYxLlNlYXJjaFJvb21zUmVzcG9uc2UiBYjh/QYCElcKC0xpc3RNZW1iZXJzEh8ucmFmdGNoYXQudjEuTGlzdE1lbWJlcnNSZXF1ZXN0GiAucmFmdGNoYXQudjEuTGlzdE1lbWJlcnNSZXNwb25zZSIFiOH9BgESVwoLTGlzdFRocmVhZHMSHy5yYWZ0Y2hhdC52MS5MaXN0VGhyZWFkc1JlcXVlc3QaIC5yYWZ0Y2hhdC52MS5MaXN0VGhyZWFkc1Jlc3BvbnNlIgWI4f0GARKEAQoaVXBkYXRlTm90aWZpY2F0aW9uU2V0dGluZ3MSLi5yYWZ0Y2hhdC52MS5VcGRhdGVOb3RpZmljYXRpb25TZXR0aW5nc1JlcXVlc3QaLy5yYWZ0Y2hhdC52MS5VcGRhdGVOb3RpZmljYXRpb25TZXR0aW5nc1Jlc3BvbnNlIgWI4f0GA0IkWiJleGFtcGxlLmNvbS9jaGF0L3JwYy9jaGF0cGI7Y2hhdHBiYgZwcm90bzM", [file_google_protobuf_duration, file_google_protobuf_field_mask, file_google_protobuf_timestamp, file_raftchat_v1_message, file_raftchat_v1_method]);
+  fileDesc("ChZyYWZ0Y2hhdC92MS9yb29tLnByb3RvEgtyYWZ0Y2hhdC52MSKNBgoEUm9vbRIKCgJpZBgBIAEoCRIjCgRraW5kGAIgASgOMhUucmFmdGNoYXQudjEuUm9vbUtpbmQSDAoEbmFtZRgDIAEoCRIMCgRwZWVyGAQgASgJEi8KC2NyZWF0ZV90aW1lGAUgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIPCgdtZW1iZXJzGAYgASgEEhAKCGxhc3Rfc2VxGAcgASgEEhAKCHJlYWRfc2VxGAggASgEEg4KBnVucmVhZBgJIAEoBBINCgV0b3BpYxgKIAEoCRISCgphdmF0YXJfdXJpGAsgASgJEgwKBGRhdGEYDCABKAkSIQoFcnVsZXMYDiABKAsyEi5yYWZ0Y2hhdC52MS5SdWxlcxIRCglmaXJzdF9zZXEYDyABKAQSLwoLZGVsZXRlX3RpbWUYESABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEiUKBHJvbGUYEiABKA4yFy5yYWZ0Y2hhdC52MS5NZW1iZXJSb2xlEhcKD3VucmVhZF9tZW50aW9ucxgTIAEoBBIUCgxkaXNwbGF5X25hbWUYFSABKAkSKgoMbGFzdF9tZXNzYWdlGBYgASgLMhQucmFmdGNoYXQudjEuTWVzc2FnZRIPCgdpbnZpdGVyGBcgASgJEisKC3RocmVhZF9yb290GBAgASgLMhYucmFmdGNoYXQudjEuTWVzc2FnZUlkEkAKFW5vdGlmaWNhdGlvbl9zZXR0aW5ncxgUIAEoCzIhLnJhZnRjaGF0LnYxLk5vdGlmaWNhdGlvblNldHRpbmdzEgsKA2tleRgtIAEoCRIQCghhcmNoaXZlZBgyIAEoCBIVCg1vdGhlcl9tZW1iZXJzGDMgAygJEhgKEGF2YXRhcl9mcm9tX2hvc3QYNCABKAgSFgoOaGlkZXNfYXVkaWVuY2UYNSABKAgSFgoOa2VlcHNfdmVyc2lvbnMYNyABKAgSEgoKbGVnYWxfaG9sZBg4IAEoCBIUCgxoYXNfdmVyc2lvbnMYPCABKAgioQEKFE5vdGlmaWNhdGlvblNldHRpbmdzEi0KBWxldmVsGAEgASgOMh4ucmFmdGNoYXQudjEuTm90aWZpY2F0aW9uTGV2ZWwSMQoNbXV0ZV9lbmRfdGltZRgCIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASFQoNbWFya2VkX3VucmVhZBgDIAEoCBIQCghmYXZvcml0ZRgEIAEoCCK6AwoFUnVsZXMSJQoEc2VuZBgBIAEoDjIXLnJhZnRjaGF0LnYxLk1lbWJlclJvbGUSJwoGaW52aXRlGAIgASgOMhcucmFmdGNoYXQudjEuTWVtYmVyUm9sZRInCgZ1cGRhdGUYAyABKA4yFy5yYWZ0Y2hhdC52MS5NZW1iZXJSb2xlEiYKBXJlYWN0GAQgASgOMhcucmFmdGNoYXQudjEuTWVtYmVyUm9sZRIxChBtZW50aW9uX2V2ZXJ5b25lGAUgASgOMhcucmFmdGNoYXQudjEuTWVtYmVyUm9sZRIkCgNwaW4YBiABKA4yFy5yYWZ0Y2hhdC52MS5NZW1iZXJSb2xlEiwKCXNsb3dfbW9kZRgHIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIUCgxoaWRlX2hpc3RvcnkYCCABKAgSLAoJcmV0ZW50aW9uGAkgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEi0KDHRocmVhZF9yZXBseRgKIAEoDjIXLnJhZnRjaGF0LnYxLk1lbWJlclJvbGUSFgoOZ3Vlc3RzX2FsbG93ZWQYCyABKAgivQEKC0V4cGVjdGF0aW9uEiUKBHJvbGUYASABKA4yFy5yYWZ0Y2hhdC52MS5NZW1iZXJSb2xlEhsKDmtlZXBzX3ZlcnNpb25zGAIgASgISACIAQESFwoKbGVnYWxfaG9sZBgDIAEoCEgBiAEBEi8KDGNvbnNlcXVlbmNlcxgEIAEoCzIZLnJhZnRjaGF0LnYxLkNvbnNlcXVlbmNlc0IRCg9fa2VlcHNfdmVyc2lvbnNCDQoLX2xlZ2FsX2hvbGQiqwEKDENvbnNlcXVlbmNlcxIUCgxkZWxldGVzX3Jvb20YASABKAgSFgoOZGVsZXRlc19yZWNvcmQYAiABKAgSFgoJbmV3X293bmVyGAMgASgJSACIAQESGQoRZW5kZWRfaW52aXRhdGlvbnMYBCABKA0SLAoJcmV0ZW50aW9uGAUgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uQgwKCl9uZXdfb3duZXIi9AEKFFByZXZpZXdDaGFuZ2VSZXF1ZXN0EjMKCmxlYXZlX3Jvb20YASABKAsyHS5yYWZ0Y2hhdC52MS5MZWF2ZVJvb21SZXF1ZXN0SAASLwoIc2V0X3JvbGUYAiABKAsyGy5yYWZ0Y2hhdC52MS5TZXRSb2xlUmVxdWVzdEgAEjUKC3VwZGF0ZV9yb29tGAMgASgLMh4ucmFmdGNoYXQudjEuVXBkYXRlUm9vbVJlcXVlc3RIABI1CgtkZWxldGVfcm9vbRgEIAEoCzIeLnJhZnRjaGF0LnYxLkRlbGV0ZVJvb21SZXF1ZXN0SABCCAoGY2hhbmdlIloKFVByZXZpZXdDaGFuZ2VSZXNwb25zZRIqCghleHBlY3RlZBgBIAEoCzIYLnJhZnRjaGF0LnYxLkV4cGVjdGF0aW9uEhUKDWludml0ZWRfdXNlcnMYAiADKAkiOwoVT3BlbkRpcmVjdFJvb21SZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIMCgRuYW1lGAIgASgJIjkKFk9wZW5EaXJlY3RSb29tUmVzcG9uc2USHwoEcm9vbRgBIAEoCzIRLnJhZnRjaGF0LnYxLlJvb20ixgEKEUNyZWF0ZVJvb21SZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIMCgRuYW1lGAIgASgJEiMKBGtpbmQYAyABKA4yFS5yYWZ0Y2hhdC52MS5Sb29tS2luZBINCgV0b3BpYxgEIAEoCRISCgphdmF0YXJfdXJpGAUgASgJEgwKBGRhdGEYBiABKAkSIQoFcnVsZXMYByABKAsyEi5yYWZ0Y2hhdC52MS5SdWxlcxIUCgxkaXNwbGF5X25hbWUYCCABKAkiNQoSQ3JlYXRlUm9vbVJlc3BvbnNlEh8KBHJvb20YASABKAsyES5yYWZ0Y2hhdC52MS5Sb29tIjMKDkdldFJvb21SZXF1ZXN0Eg8KB3Jvb21faWQYASABKAkSEAoIcm9vbV9rZXkYLSABKAkiMgoPR2V0Um9vbVJlc3BvbnNlEh8KBHJvb20YASABKAsyES5yYWZ0Y2hhdC52MS5Sb29tIuMCChFVcGRhdGVSb29tUmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSDwoHcm9vbV9pZBgCIAEoCRIRCgRuYW1lGAMgASgJSACIAQESEgoFdG9waWMYBCABKAlIAYgBARIXCgphdmF0YXJfdXJpGAUgASgJSAKIAQESEQoEZGF0YRgGIAEoCUgDiAEBEiEKBXJ1bGVzGAcgASgLMhIucmFmdGNoYXQudjEuUnVsZXMSGQoMZGlzcGxheV9uYW1lGAggASgJSASIAQESLgoKcnVsZXNfbWFzaxgJIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5GaWVsZE1hc2sSKgoIZXhwZWN0ZWQYPCABKAsyGC5yYWZ0Y2hhdC52MS5FeHBlY3RhdGlvbkIHCgVfbmFtZUIICgZfdG9waWNCDQoLX2F2YXRhcl91cmlCBwoFX2RhdGFCDwoNX2Rpc3BsYXlfbmFtZSI1ChJVcGRhdGVSb29tUmVzcG9uc2USHwoEcm9vbRgBIAEoCzIRLnJhZnRjaGF0LnYxLlJvb20iqQEKDlNldFJvbGVSZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIPCgdyb29tX2lkGAIgASgJEgwKBHVzZXIYAyABKAkSJQoEcm9sZRgEIAEoDjIXLnJhZnRjaGF0LnYxLk1lbWJlclJvbGUSDwoHZW5kX2JhbhgFIAEoCBIqCghleHBlY3RlZBg8IAEoCzIYLnJhZnRjaGF0LnYxLkV4cGVjdGF0aW9uIhEKD1NldFJvbGVSZXNwb25zZSJmChFEZWxldGVSb29tUmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSDwoHcm9vbV9pZBgCIAEoCRIqCghleHBlY3RlZBg8IAEoCzIYLnJhZnRjaGF0LnYxLkV4cGVjdGF0aW9uIhQKEkRlbGV0ZVJvb21SZXNwb25zZSJSCg9Kb2luUm9vbVJlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEhEKB3Jvb21faWQYAiABKAlIABIOCgRuYW1lGAMgASgJSABCBgoEcm9vbSIzChBKb2luUm9vbVJlc3BvbnNlEh8KBHJvb20YASABKAsyES5yYWZ0Y2hhdC52MS5Sb29tImUKEExlYXZlUm9vbVJlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEg8KB3Jvb21faWQYAiABKAkSKgoIZXhwZWN0ZWQYPCABKAsyGC5yYWZ0Y2hhdC52MS5FeHBlY3RhdGlvbiITChFMZWF2ZVJvb21SZXNwb25zZSJMChJBcmNoaXZlUm9vbVJlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEg8KB3Jvb21faWQYAiABKAkSDwoHcmVzdG9yZRgDIAEoCCIVChNBcmNoaXZlUm9vbVJlc3BvbnNlIhcKFUdldFVucmVhZENvdW50UmVxdWVzdCIoChZHZXRVbnJlYWRDb3VudFJlc3BvbnNlEg4KBnVucmVhZBgBIAEoDSJbChBMaXN0Um9vbXNSZXF1ZXN0EhEKCXBhZ2Vfc2l6ZRgBIAEoBRISCgpwYWdlX3Rva2VuGAIgASgJEhAKCGFyY2hpdmVkGAMgASgIEg4KBnVucmVhZBg8IAEoCCJeChFMaXN0Um9vbXNSZXNwb25zZRIgCgVyb29tcxgBIAMoCzIRLnJhZnRjaGF0LnYxLlJvb20SFwoPbmV4dF9wYWdlX3Rva2VuGAIgASgJEg4KBmN1cnNvchgDIAEoCSJMChJTZWFyY2hSb29tc1JlcXVlc3QSDwoHcGF0dGVybhgBIAEoCRIRCglwYWdlX3NpemUYAiABKAUSEgoKcGFnZV90b2tlbhgDIAEoCSJQChNTZWFyY2hSb29tc1Jlc3BvbnNlEiAKBXJvb21zGAEgAygLMhEucmFmdGNoYXQudjEuUm9vbRIXCg9uZXh0X3BhZ2VfdG9rZW4YAiABKAkimwEKEkxpc3RNZW1iZXJzUmVxdWVzdBIPCgdyb29tX2lkGAEgASgJEhEKCXBhZ2Vfc2l6ZRgCIAEoBRISCgpwYWdlX3Rva2VuGAMgASgJEiUKBHJvbGUYBCABKA4yFy5yYWZ0Y2hhdC52MS5NZW1iZXJSb2xlEg8KB3BhdHRlcm4YBSABKAkSFQoNbWVudGlvbl90ZXh0cxgGIAMoCSJUChNMaXN0TWVtYmVyc1Jlc3BvbnNlEiQKB21lbWJlcnMYASADKAsyEy5yYWZ0Y2hhdC52MS5NZW1iZXISFwoPbmV4dF9wYWdlX3Rva2VuGAIgASgJImMKEkxpc3RUaHJlYWRzUmVxdWVzdBIPCgdyb29tX2lkGAEgASgJEhEKCXBhZ2Vfc2l6ZRgCIAEoBRISCgpwYWdlX3Rva2VuGAMgASgJEhUKDW9ubHlfZm9sbG93ZWQYBCABKAgiUgoTTGlzdFRocmVhZHNSZXNwb25zZRIiCgd0aHJlYWRzGAEgAygLMhEucmFmdGNoYXQudjEuUm9vbRIXCg9uZXh0X3BhZ2VfdG9rZW4YAiABKAkivQEKIVVwZGF0ZU5vdGlmaWNhdGlvblNldHRpbmdzUmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSDwoHcm9vbV9pZBgCIAEoCRJAChVub3RpZmljYXRpb25fc2V0dGluZ3MYAyABKAsyIS5yYWZ0Y2hhdC52MS5Ob3RpZmljYXRpb25TZXR0aW5ncxIvCgt1cGRhdGVfbWFzaxgEIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5GaWVsZE1hc2siRQoiVXBkYXRlTm90aWZpY2F0aW9uU2V0dGluZ3NSZXNwb25zZRIfCgRyb29tGAEgASgLMhEucmFmdGNoYXQudjEuUm9vbSJPCgZNZW1iZXISDAoEbmFtZRgBIAEoCRIQCghyZWFkX3NlcRgCIAEoBBIlCgRyb2xlGAMgASgOMhcucmFmdGNoYXQudjEuTWVtYmVyUm9sZSqRAQoRTm90aWZpY2F0aW9uTGV2ZWwSIgoeTk9USUZJQ0FUSU9OX0xFVkVMX1VOU1BFQ0lGSUVEEAASGgoWTk9USUZJQ0FUSU9OX0xFVkVMX0FMTBABEh8KG05PVElGSUNBVElPTl9MRVZFTF9NRU5USU9OUxACEhsKF05PVElGSUNBVElPTl9MRVZFTF9OT05FEAMqfgoIUm9vbUtpbmQSGQoVUk9PTV9LSU5EX1VOU1BFQ0lGSUVEEAASFAoQUk9PTV9LSU5EX0RJUkVDVBABEhQKEFJPT01fS0lORF9QVUJMSUMQAhIVChFST09NX0tJTkRfUFJJVkFURRADEhQKEFJPT01fS0lORF9USFJFQUQQBCrqAQoKTWVtYmVyUm9sZRIbChdNRU1CRVJfUk9MRV9VTlNQRUNJRklFRBAAEhYKEk1FTUJFUl9ST0xFX0JBTk5FRBABEhQKEE1FTUJFUl9ST0xFX05PTkUQAhIXChNNRU1CRVJfUk9MRV9JTlZJVEVEEAMSFgoSTUVNQkVSX1JPTEVfUkVBREVSEAQSFgoSTUVNQkVSX1JPTEVfTUVNQkVSEAUSGQoVTUVNQkVSX1JPTEVfTU9ERVJBVE9SEAYSFQoRTUVNQkVSX1JPTEVfT1dORVIQBxIWChJNRU1CRVJfUk9MRV9OT0JPRFkQCDKtCwoLUm9vbVNlcnZpY2USYAoOT3BlbkRpcmVjdFJvb20SIi5yYWZ0Y2hhdC52MS5PcGVuRGlyZWN0Um9vbVJlcXVlc3QaIy5yYWZ0Y2hhdC52MS5PcGVuRGlyZWN0Um9vbVJlc3BvbnNlIgWI4f0GAxJUCgpDcmVhdGVSb29tEh4ucmFmdGNoYXQudjEuQ3JlYXRlUm9vbVJlcXVlc3QaHy5yYWZ0Y2hhdC52MS5DcmVhdGVSb29tUmVzcG9uc2UiBYjh/QYDEksKB0dldFJvb20SGy5yYWZ0Y2hhdC52MS5HZXRSb29tUmVxdWVzdBocLnJhZnRjaGF0LnYxLkdldFJvb21SZXNwb25zZSIFiOH9BgESVAoKVXBkYXRlUm9vbRIeLnJhZnRjaGF0LnYxLlVwZGF0ZVJvb21SZXF1ZXN0Gh8ucmFmdGNoYXQudjEuVXBkYXRlUm9vbVJlc3BvbnNlIgWI4f0GAxJUCgpEZWxldGVSb29tEh4ucmFmdGNoYXQudjEuRGVsZXRlUm9vbVJlcXVlc3QaHy5yYWZ0Y2hhdC52MS5EZWxldGVSb29tUmVzcG9uc2UiBYjh/QYDEk4KCEpvaW5Sb29tEhwucmFmdGNoYXQudjEuSm9pblJvb21SZXF1ZXN0Gh0ucmFmdGNoYXQudjEuSm9pblJvb21SZXNwb25zZSIFiOH9BgMSUQoJTGVhdmVSb29tEh0ucmFmdGNoYXQudjEuTGVhdmVSb29tUmVxdWVzdBoeLnJhZnRjaGF0LnYxLkxlYXZlUm9vbVJlc3BvbnNlIgWI4f0GAxJXCgtBcmNoaXZlUm9vbRIfLnJhZnRjaGF0LnYxLkFyY2hpdmVSb29tUmVxdWVzdBogLnJhZnRjaGF0LnYxLkFyY2hpdmVSb29tUmVzcG9uc2UiBYjh/QYDEksKB1NldFJvbGUSGy5yYWZ0Y2hhdC52MS5TZXRSb2xlUmVxdWVzdBocLnJhZnRjaGF0LnYxLlNldFJvbGVSZXNwb25zZSIFiOH9BgMSXQoNUHJldmlld0NoYW5nZRIhLnJhZnRjaGF0LnYxLlByZXZpZXdDaGFuZ2VSZXF1ZXN0GiIucmFmdGNoYXQudjEuUHJldmlld0NoYW5nZVJlc3BvbnNlIgWI4f0GARJRCglMaXN0Um9vbXMSHS5yYWZ0Y2hhdC52MS5MaXN0Um9vbXNSZXF1ZXN0Gh4ucmFmdGNoYXQudjEuTGlzdFJvb21zUmVzcG9uc2UiBYjh/QYBEmAKDkdldFVucmVhZENvdW50EiIucmFmdGNoYXQudjEuR2V0VW5yZWFkQ291bnRSZXF1ZXN0GiMucmFmdGNoYXQudjEuR2V0VW5yZWFkQ291bnRSZXNwb25zZSIFiOH9BgESVwoLU2VhcmNoUm9vbXMSHy5yYWZ0Y2hhdC52MS5TZWFyY2hSb29tc1JlcXVlc3QaIC5yYWZ0Y2hhdC52MS5TZWFyY2hSb29tc1Jlc3BvbnNlIgWI4f0GAhJXCgtMaXN0TWVtYmVycxIfLnJhZnRjaGF0LnYxLkxpc3RNZW1iZXJzUmVxdWVzdBogLnJhZnRjaGF0LnYxLkxpc3RNZW1iZXJzUmVzcG9uc2UiBYjh/QYBElcKC0xpc3RUaHJlYWRzEh8ucmFmdGNoYXQudjEuTGlzdFRocmVhZHNSZXF1ZXN0GiAucmFmdGNoYXQudjEuTGlzdFRocmVhZHNSZXNwb25zZSIFiOH9BgEShAEKGlVwZGF0ZU5vdGlmaWNhdGlvblNldHRpbmdzEi4ucmFmdGNoYXQudjEuVXBkYXRlTm90aWZpY2F0aW9uU2V0dGluZ3NSZXF1ZXN0Gi8ucmFmdGNoYXQudjEuVXBkYXRlTm90aWZpY2F0aW9uU2V0dGluZ3NSZXNwb25zZSIFiOH9BgNCJFoiZXhhbXBsZS5jb20vY2hhdC9ycGMvY2hhdHBiO2NoYXRwYmIGcHJvdG8z", [file_google_protobuf_duration, file_google_protobuf_field_mask, file_google_protobuf_timestamp, file_raftchat_v1_message, file_raftchat_v1_method]);
 
 /**
  * Room is a conversation.
@@ -78,8 +78,8 @@ export type Room = Message<"raftchat.v1.Room"> & {
 
   /**
    * The read marker of the caller. Messages up to this sequence number count as
-   * read. Joining the room or sending a message moves the marker to the last
-   * message. Joining also moves the markers in the threads of the room.
+   * read. Joining the room moves the marker to the last message, also in the
+   * threads of the room. So does sending a message; see SendRequest.seen_seq.
    *
    * @generated from field: uint64 read_seq = 8;
    */
@@ -265,6 +265,14 @@ export type Room = Message<"raftchat.v1.Room"> & {
    * @generated from field: bool legal_hold = 56;
    */
   legalHold: boolean;
+
+  /**
+   * Whether the room keeps no versions any more, but still has some. Only set in
+   * the lists of operators.
+   *
+   * @generated from field: bool has_versions = 60;
+   */
+  hasVersions: boolean;
 };
 
 /**
@@ -429,6 +437,175 @@ export const RulesSchema: GenMessage<Rules> = /*@__PURE__*/
   messageDesc(file_raftchat_v1_room, 2);
 
 /**
+ * Expectation keeps a request from acting on a state that its user has not seen.
+ * For example, "revoke the invitation" expects the role INVITED, and so cannot
+ * remove a user who has joined meanwhile.
+ *
+ * A request that does not meet its expectation has no effect, and fails with
+ * CHANGED_ELSEWHERE (ABORTED). A request without one acts on any state. Below
+ * feature level 4, the node checks just before the change, and not atomically.
+ *
+ * @generated from message raftchat.v1.Expectation
+ */
+export type Expectation = Message<"raftchat.v1.Expectation"> & {
+  /**
+   * The present role of the user whom the request names, or of the caller for
+   * LeaveRoom. UNSPECIFIED accepts each role.
+   *
+   * @generated from field: raftchat.v1.MemberRole role = 1;
+   */
+  role: MemberRole;
+
+  /**
+   * The present Room.keeps_versions and Room.legal_hold. A field that is not set
+   * accepts both values. Only operators and the application can expect a hold.
+   *
+   * @generated from field: optional bool keeps_versions = 2;
+   */
+  keepsVersions?: boolean | undefined;
+
+  /**
+   * @generated from field: optional bool legal_hold = 3;
+   */
+  legalHold?: boolean | undefined;
+
+  /**
+   * The request may have these consequences, or fewer. Without the field, it may
+   * have none.
+   *
+   * @generated from field: raftchat.v1.Consequences consequences = 4;
+   */
+  consequences?: Consequences | undefined;
+};
+
+/**
+ * Describes the message raftchat.v1.Expectation.
+ * Use `create(ExpectationSchema)` to create a new message.
+ */
+export const ExpectationSchema: GenMessage<Expectation> = /*@__PURE__*/
+  messageDesc(file_raftchat_v1_room, 3);
+
+/**
+ * Consequences are the effects of a request that its caller cannot undo.
+ *
+ * @generated from message raftchat.v1.Consequences
+ */
+export type Consequences = Message<"raftchat.v1.Consequences"> & {
+  /**
+   * The room is deleted with its messages, for example with its last member.
+   *
+   * @generated from field: bool deletes_room = 1;
+   */
+  deletesRoom: boolean;
+
+  /**
+   * The deleted room keeps a record; see Room.keeps_versions.
+   *
+   * @generated from field: bool deletes_record = 2;
+   */
+  deletesRecord: boolean;
+
+  /**
+   * The name of the next owner. It is empty if the room is left without an owner,
+   * and not set if the owner stays.
+   *
+   * @generated from field: optional string new_owner = 3;
+   */
+  newOwner?: string | undefined;
+
+  /**
+   * The number of invitations that end because their inviters lose the right to
+   * invite. The count examines at most 1,000 invitations.
+   *
+   * @generated from field: uint32 ended_invitations = 4;
+   */
+  endedInvitations: number;
+
+  /**
+   * If it is set, the room has messages above this age, which now expire.
+   *
+   * @generated from field: google.protobuf.Duration retention = 5;
+   */
+  retention?: Duration | undefined;
+};
+
+/**
+ * Describes the message raftchat.v1.Consequences.
+ * Use `create(ConsequencesSchema)` to create a new message.
+ */
+export const ConsequencesSchema: GenMessage<Consequences> = /*@__PURE__*/
+  messageDesc(file_raftchat_v1_room, 4);
+
+/**
+ * @generated from message raftchat.v1.PreviewChangeRequest
+ */
+export type PreviewChangeRequest = Message<"raftchat.v1.PreviewChangeRequest"> & {
+  /**
+   * The request, which needs no operation_id.
+   *
+   * @generated from oneof raftchat.v1.PreviewChangeRequest.change
+   */
+  change: {
+    /**
+     * @generated from field: raftchat.v1.LeaveRoomRequest leave_room = 1;
+     */
+    value: LeaveRoomRequest;
+    case: "leaveRoom";
+  } | {
+    /**
+     * @generated from field: raftchat.v1.SetRoleRequest set_role = 2;
+     */
+    value: SetRoleRequest;
+    case: "setRole";
+  } | {
+    /**
+     * @generated from field: raftchat.v1.UpdateRoomRequest update_room = 3;
+     */
+    value: UpdateRoomRequest;
+    case: "updateRoom";
+  } | {
+    /**
+     * @generated from field: raftchat.v1.DeleteRoomRequest delete_room = 4;
+     */
+    value: DeleteRoomRequest;
+    case: "deleteRoom";
+  } | { case: undefined; value?: undefined };
+};
+
+/**
+ * Describes the message raftchat.v1.PreviewChangeRequest.
+ * Use `create(PreviewChangeRequestSchema)` to create a new message.
+ */
+export const PreviewChangeRequestSchema: GenMessage<PreviewChangeRequest> = /*@__PURE__*/
+  messageDesc(file_raftchat_v1_room, 5);
+
+/**
+ * @generated from message raftchat.v1.PreviewChangeResponse
+ */
+export type PreviewChangeResponse = Message<"raftchat.v1.PreviewChangeResponse"> & {
+  /**
+   * The present state and the consequences. Pass it unchanged in the request.
+   *
+   * @generated from field: raftchat.v1.Expectation expected = 1;
+   */
+  expected?: Expectation | undefined;
+
+  /**
+   * Up to five of the users whose invitations end.
+   *
+   * @generated from field: repeated string invited_users = 2;
+   */
+  invitedUsers: string[];
+};
+
+/**
+ * Describes the message raftchat.v1.PreviewChangeResponse.
+ * Use `create(PreviewChangeResponseSchema)` to create a new message.
+ */
+export const PreviewChangeResponseSchema: GenMessage<PreviewChangeResponse> = /*@__PURE__*/
+  messageDesc(file_raftchat_v1_room, 6);
+
+/**
  * @generated from message raftchat.v1.OpenDirectRoomRequest
  */
 export type OpenDirectRoomRequest = Message<"raftchat.v1.OpenDirectRoomRequest"> & {
@@ -450,7 +627,7 @@ export type OpenDirectRoomRequest = Message<"raftchat.v1.OpenDirectRoomRequest">
  * Use `create(OpenDirectRoomRequestSchema)` to create a new message.
  */
 export const OpenDirectRoomRequestSchema: GenMessage<OpenDirectRoomRequest> = /*@__PURE__*/
-  messageDesc(file_raftchat_v1_room, 3);
+  messageDesc(file_raftchat_v1_room, 7);
 
 /**
  * @generated from message raftchat.v1.OpenDirectRoomResponse
@@ -469,7 +646,7 @@ export type OpenDirectRoomResponse = Message<"raftchat.v1.OpenDirectRoomResponse
  * Use `create(OpenDirectRoomResponseSchema)` to create a new message.
  */
 export const OpenDirectRoomResponseSchema: GenMessage<OpenDirectRoomResponse> = /*@__PURE__*/
-  messageDesc(file_raftchat_v1_room, 4);
+  messageDesc(file_raftchat_v1_room, 8);
 
 /**
  * @generated from message raftchat.v1.CreateRoomRequest
@@ -537,7 +714,7 @@ export type CreateRoomRequest = Message<"raftchat.v1.CreateRoomRequest"> & {
  * Use `create(CreateRoomRequestSchema)` to create a new message.
  */
 export const CreateRoomRequestSchema: GenMessage<CreateRoomRequest> = /*@__PURE__*/
-  messageDesc(file_raftchat_v1_room, 5);
+  messageDesc(file_raftchat_v1_room, 9);
 
 /**
  * @generated from message raftchat.v1.CreateRoomResponse
@@ -556,7 +733,7 @@ export type CreateRoomResponse = Message<"raftchat.v1.CreateRoomResponse"> & {
  * Use `create(CreateRoomResponseSchema)` to create a new message.
  */
 export const CreateRoomResponseSchema: GenMessage<CreateRoomResponse> = /*@__PURE__*/
-  messageDesc(file_raftchat_v1_room, 6);
+  messageDesc(file_raftchat_v1_room, 10);
 
 /**
  * @generated from message raftchat.v1.GetRoomRequest
@@ -581,7 +758,7 @@ export type GetRoomRequest = Message<"raftchat.v1.GetRoomRequest"> & {
  * Use `create(GetRoomRequestSchema)` to create a new message.
  */
 export const GetRoomRequestSchema: GenMessage<GetRoomRequest> = /*@__PURE__*/
-  messageDesc(file_raftchat_v1_room, 7);
+  messageDesc(file_raftchat_v1_room, 11);
 
 /**
  * @generated from message raftchat.v1.GetRoomResponse
@@ -600,7 +777,7 @@ export type GetRoomResponse = Message<"raftchat.v1.GetRoomResponse"> & {
  * Use `create(GetRoomResponseSchema)` to create a new message.
  */
 export const GetRoomResponseSchema: GenMessage<GetRoomResponse> = /*@__PURE__*/
-  messageDesc(file_raftchat_v1_room, 8);
+  messageDesc(file_raftchat_v1_room, 12);
 
 /**
  * UpdateRoomRequest has new values for a room, with the limits of
@@ -670,6 +847,13 @@ export type UpdateRoomRequest = Message<"raftchat.v1.UpdateRoomRequest"> & {
    * @generated from field: google.protobuf.FieldMask rules_mask = 9;
    */
   rulesMask?: FieldMask | undefined;
+
+  /**
+   * What the caller has seen, and accepts.
+   *
+   * @generated from field: raftchat.v1.Expectation expected = 60;
+   */
+  expected?: Expectation | undefined;
 };
 
 /**
@@ -677,7 +861,7 @@ export type UpdateRoomRequest = Message<"raftchat.v1.UpdateRoomRequest"> & {
  * Use `create(UpdateRoomRequestSchema)` to create a new message.
  */
 export const UpdateRoomRequestSchema: GenMessage<UpdateRoomRequest> = /*@__PURE__*/
-  messageDesc(file_raftchat_v1_room, 9);
+  messageDesc(file_raftchat_v1_room, 13);
 
 /**
  * @generated from message raftchat.v1.UpdateRoomResponse
@@ -696,7 +880,7 @@ export type UpdateRoomResponse = Message<"raftchat.v1.UpdateRoomResponse"> & {
  * Use `create(UpdateRoomResponseSchema)` to create a new message.
  */
 export const UpdateRoomResponseSchema: GenMessage<UpdateRoomResponse> = /*@__PURE__*/
-  messageDesc(file_raftchat_v1_room, 10);
+  messageDesc(file_raftchat_v1_room, 14);
 
 /**
  * @generated from message raftchat.v1.SetRoleRequest
@@ -734,6 +918,13 @@ export type SetRoleRequest = Message<"raftchat.v1.SetRoleRequest"> & {
    * @generated from field: bool end_ban = 5;
    */
   endBan: boolean;
+
+  /**
+   * What the caller has seen, and accepts.
+   *
+   * @generated from field: raftchat.v1.Expectation expected = 60;
+   */
+  expected?: Expectation | undefined;
 };
 
 /**
@@ -741,7 +932,7 @@ export type SetRoleRequest = Message<"raftchat.v1.SetRoleRequest"> & {
  * Use `create(SetRoleRequestSchema)` to create a new message.
  */
 export const SetRoleRequestSchema: GenMessage<SetRoleRequest> = /*@__PURE__*/
-  messageDesc(file_raftchat_v1_room, 11);
+  messageDesc(file_raftchat_v1_room, 15);
 
 /**
  * @generated from message raftchat.v1.SetRoleResponse
@@ -754,7 +945,7 @@ export type SetRoleResponse = Message<"raftchat.v1.SetRoleResponse"> & {
  * Use `create(SetRoleResponseSchema)` to create a new message.
  */
 export const SetRoleResponseSchema: GenMessage<SetRoleResponse> = /*@__PURE__*/
-  messageDesc(file_raftchat_v1_room, 12);
+  messageDesc(file_raftchat_v1_room, 16);
 
 /**
  * @generated from message raftchat.v1.DeleteRoomRequest
@@ -769,6 +960,13 @@ export type DeleteRoomRequest = Message<"raftchat.v1.DeleteRoomRequest"> & {
    * @generated from field: string room_id = 2;
    */
   roomId: string;
+
+  /**
+   * What the caller has seen, and accepts.
+   *
+   * @generated from field: raftchat.v1.Expectation expected = 60;
+   */
+  expected?: Expectation | undefined;
 };
 
 /**
@@ -776,7 +974,7 @@ export type DeleteRoomRequest = Message<"raftchat.v1.DeleteRoomRequest"> & {
  * Use `create(DeleteRoomRequestSchema)` to create a new message.
  */
 export const DeleteRoomRequestSchema: GenMessage<DeleteRoomRequest> = /*@__PURE__*/
-  messageDesc(file_raftchat_v1_room, 13);
+  messageDesc(file_raftchat_v1_room, 17);
 
 /**
  * @generated from message raftchat.v1.DeleteRoomResponse
@@ -789,7 +987,7 @@ export type DeleteRoomResponse = Message<"raftchat.v1.DeleteRoomResponse"> & {
  * Use `create(DeleteRoomResponseSchema)` to create a new message.
  */
 export const DeleteRoomResponseSchema: GenMessage<DeleteRoomResponse> = /*@__PURE__*/
-  messageDesc(file_raftchat_v1_room, 14);
+  messageDesc(file_raftchat_v1_room, 18);
 
 /**
  * @generated from message raftchat.v1.JoinRoomRequest
@@ -825,7 +1023,7 @@ export type JoinRoomRequest = Message<"raftchat.v1.JoinRoomRequest"> & {
  * Use `create(JoinRoomRequestSchema)` to create a new message.
  */
 export const JoinRoomRequestSchema: GenMessage<JoinRoomRequest> = /*@__PURE__*/
-  messageDesc(file_raftchat_v1_room, 15);
+  messageDesc(file_raftchat_v1_room, 19);
 
 /**
  * @generated from message raftchat.v1.JoinRoomResponse
@@ -844,7 +1042,7 @@ export type JoinRoomResponse = Message<"raftchat.v1.JoinRoomResponse"> & {
  * Use `create(JoinRoomResponseSchema)` to create a new message.
  */
 export const JoinRoomResponseSchema: GenMessage<JoinRoomResponse> = /*@__PURE__*/
-  messageDesc(file_raftchat_v1_room, 16);
+  messageDesc(file_raftchat_v1_room, 20);
 
 /**
  * @generated from message raftchat.v1.LeaveRoomRequest
@@ -859,6 +1057,13 @@ export type LeaveRoomRequest = Message<"raftchat.v1.LeaveRoomRequest"> & {
    * @generated from field: string room_id = 2;
    */
   roomId: string;
+
+  /**
+   * What the caller has seen, and accepts.
+   *
+   * @generated from field: raftchat.v1.Expectation expected = 60;
+   */
+  expected?: Expectation | undefined;
 };
 
 /**
@@ -866,7 +1071,7 @@ export type LeaveRoomRequest = Message<"raftchat.v1.LeaveRoomRequest"> & {
  * Use `create(LeaveRoomRequestSchema)` to create a new message.
  */
 export const LeaveRoomRequestSchema: GenMessage<LeaveRoomRequest> = /*@__PURE__*/
-  messageDesc(file_raftchat_v1_room, 17);
+  messageDesc(file_raftchat_v1_room, 21);
 
 /**
  * @generated from message raftchat.v1.LeaveRoomResponse
@@ -879,7 +1084,7 @@ export type LeaveRoomResponse = Message<"raftchat.v1.LeaveRoomResponse"> & {
  * Use `create(LeaveRoomResponseSchema)` to create a new message.
  */
 export const LeaveRoomResponseSchema: GenMessage<LeaveRoomResponse> = /*@__PURE__*/
-  messageDesc(file_raftchat_v1_room, 18);
+  messageDesc(file_raftchat_v1_room, 22);
 
 /**
  * @generated from message raftchat.v1.ArchiveRoomRequest
@@ -908,7 +1113,7 @@ export type ArchiveRoomRequest = Message<"raftchat.v1.ArchiveRoomRequest"> & {
  * Use `create(ArchiveRoomRequestSchema)` to create a new message.
  */
 export const ArchiveRoomRequestSchema: GenMessage<ArchiveRoomRequest> = /*@__PURE__*/
-  messageDesc(file_raftchat_v1_room, 19);
+  messageDesc(file_raftchat_v1_room, 23);
 
 /**
  * @generated from message raftchat.v1.ArchiveRoomResponse
@@ -921,7 +1126,7 @@ export type ArchiveRoomResponse = Message<"raftchat.v1.ArchiveRoomResponse"> & {
  * Use `create(ArchiveRoomResponseSchema)` to create a new message.
  */
 export const ArchiveRoomResponseSchema: GenMessage<ArchiveRoomResponse> = /*@__PURE__*/
-  messageDesc(file_raftchat_v1_room, 20);
+  messageDesc(file_raftchat_v1_room, 24);
 
 /**
  * @generated from message raftchat.v1.GetUnreadCountRequest
@@ -934,7 +1139,7 @@ export type GetUnreadCountRequest = Message<"raftchat.v1.GetUnreadCountRequest">
  * Use `create(GetUnreadCountRequestSchema)` to create a new message.
  */
 export const GetUnreadCountRequestSchema: GenMessage<GetUnreadCountRequest> = /*@__PURE__*/
-  messageDesc(file_raftchat_v1_room, 21);
+  messageDesc(file_raftchat_v1_room, 25);
 
 /**
  * @generated from message raftchat.v1.GetUnreadCountResponse
@@ -953,7 +1158,7 @@ export type GetUnreadCountResponse = Message<"raftchat.v1.GetUnreadCountResponse
  * Use `create(GetUnreadCountResponseSchema)` to create a new message.
  */
 export const GetUnreadCountResponseSchema: GenMessage<GetUnreadCountResponse> = /*@__PURE__*/
-  messageDesc(file_raftchat_v1_room, 22);
+  messageDesc(file_raftchat_v1_room, 26);
 
 /**
  * @generated from message raftchat.v1.ListRoomsRequest
@@ -979,6 +1184,15 @@ export type ListRoomsRequest = Message<"raftchat.v1.ListRoomsRequest"> & {
    * @generated from field: bool archived = 3;
    */
   archived: boolean;
+
+  /**
+   * List only the active rooms that add to GetUnreadCount, by themselves or by a
+   * thread, and those that the caller has marked as unread. It is ignored with
+   * archived.
+   *
+   * @generated from field: bool unread = 60;
+   */
+  unread: boolean;
 };
 
 /**
@@ -986,7 +1200,7 @@ export type ListRoomsRequest = Message<"raftchat.v1.ListRoomsRequest"> & {
  * Use `create(ListRoomsRequestSchema)` to create a new message.
  */
 export const ListRoomsRequestSchema: GenMessage<ListRoomsRequest> = /*@__PURE__*/
-  messageDesc(file_raftchat_v1_room, 23);
+  messageDesc(file_raftchat_v1_room, 27);
 
 /**
  * @generated from message raftchat.v1.ListRoomsResponse
@@ -1023,7 +1237,7 @@ export type ListRoomsResponse = Message<"raftchat.v1.ListRoomsResponse"> & {
  * Use `create(ListRoomsResponseSchema)` to create a new message.
  */
 export const ListRoomsResponseSchema: GenMessage<ListRoomsResponse> = /*@__PURE__*/
-  messageDesc(file_raftchat_v1_room, 24);
+  messageDesc(file_raftchat_v1_room, 28);
 
 /**
  * @generated from message raftchat.v1.SearchRoomsRequest
@@ -1052,7 +1266,7 @@ export type SearchRoomsRequest = Message<"raftchat.v1.SearchRoomsRequest"> & {
  * Use `create(SearchRoomsRequestSchema)` to create a new message.
  */
 export const SearchRoomsRequestSchema: GenMessage<SearchRoomsRequest> = /*@__PURE__*/
-  messageDesc(file_raftchat_v1_room, 25);
+  messageDesc(file_raftchat_v1_room, 29);
 
 /**
  * @generated from message raftchat.v1.SearchRoomsResponse
@@ -1079,7 +1293,7 @@ export type SearchRoomsResponse = Message<"raftchat.v1.SearchRoomsResponse"> & {
  * Use `create(SearchRoomsResponseSchema)` to create a new message.
  */
 export const SearchRoomsResponseSchema: GenMessage<SearchRoomsResponse> = /*@__PURE__*/
-  messageDesc(file_raftchat_v1_room, 26);
+  messageDesc(file_raftchat_v1_room, 30);
 
 /**
  * @generated from message raftchat.v1.ListMembersRequest
@@ -1134,7 +1348,7 @@ export type ListMembersRequest = Message<"raftchat.v1.ListMembersRequest"> & {
  * Use `create(ListMembersRequestSchema)` to create a new message.
  */
 export const ListMembersRequestSchema: GenMessage<ListMembersRequest> = /*@__PURE__*/
-  messageDesc(file_raftchat_v1_room, 27);
+  messageDesc(file_raftchat_v1_room, 31);
 
 /**
  * @generated from message raftchat.v1.ListMembersResponse
@@ -1161,7 +1375,7 @@ export type ListMembersResponse = Message<"raftchat.v1.ListMembersResponse"> & {
  * Use `create(ListMembersResponseSchema)` to create a new message.
  */
 export const ListMembersResponseSchema: GenMessage<ListMembersResponse> = /*@__PURE__*/
-  messageDesc(file_raftchat_v1_room, 28);
+  messageDesc(file_raftchat_v1_room, 32);
 
 /**
  * @generated from message raftchat.v1.ListThreadsRequest
@@ -1198,7 +1412,7 @@ export type ListThreadsRequest = Message<"raftchat.v1.ListThreadsRequest"> & {
  * Use `create(ListThreadsRequestSchema)` to create a new message.
  */
 export const ListThreadsRequestSchema: GenMessage<ListThreadsRequest> = /*@__PURE__*/
-  messageDesc(file_raftchat_v1_room, 29);
+  messageDesc(file_raftchat_v1_room, 33);
 
 /**
  * @generated from message raftchat.v1.ListThreadsResponse
@@ -1225,7 +1439,7 @@ export type ListThreadsResponse = Message<"raftchat.v1.ListThreadsResponse"> & {
  * Use `create(ListThreadsResponseSchema)` to create a new message.
  */
 export const ListThreadsResponseSchema: GenMessage<ListThreadsResponse> = /*@__PURE__*/
-  messageDesc(file_raftchat_v1_room, 30);
+  messageDesc(file_raftchat_v1_room, 34);
 
 /**
  * @generated from message raftchat.v1.UpdateNotificationSettingsRequest
@@ -1264,7 +1478,7 @@ export type UpdateNotificationSettingsRequest = Message<"raftchat.v1.UpdateNotif
  * Use `create(UpdateNotificationSettingsRequestSchema)` to create a new message.
  */
 export const UpdateNotificationSettingsRequestSchema: GenMessage<UpdateNotificationSettingsRequest> = /*@__PURE__*/
-  messageDesc(file_raftchat_v1_room, 31);
+  messageDesc(file_raftchat_v1_room, 35);
 
 /**
  * @generated from message raftchat.v1.UpdateNotificationSettingsResponse
@@ -1283,7 +1497,7 @@ export type UpdateNotificationSettingsResponse = Message<"raftchat.v1.UpdateNoti
  * Use `create(UpdateNotificationSettingsResponseSchema)` to create a new message.
  */
 export const UpdateNotificationSettingsResponseSchema: GenMessage<UpdateNotificationSettingsResponse> = /*@__PURE__*/
-  messageDesc(file_raftchat_v1_room, 32);
+  messageDesc(file_raftchat_v1_room, 36);
 
 /**
  * Member is a user in a room.
@@ -1322,7 +1536,7 @@ export type Member = Message<"raftchat.v1.Member"> & {
  * Use `create(MemberSchema)` to create a new message.
  */
 export const MemberSchema: GenMessage<Member> = /*@__PURE__*/
-  messageDesc(file_raftchat_v1_room, 33);
+  messageDesc(file_raftchat_v1_room, 37);
 
 /**
  * NotificationLevel selects the messages that notify a user.
@@ -1800,6 +2014,24 @@ export const RoomService: GenService<{
     output: typeof SetRoleResponseSchema;
   },
   /**
+   * PreviewChange says what a request would do now, and changes nothing. Show the
+   * result to the user, and then send the request with the returned Expectation.
+   * The cluster then does nothing that the user has not agreed to.
+   *
+   * Callers: members of the room, and invited users. The role of another user
+   * needs a moderator. The application is asked as for GetRoom.
+   *
+   * Reasons: those of the request, including CHANGED_ELSEWHERE (ABORTED) if it
+   * expects another role. The consequences that it expects are ignored.
+   *
+   * @generated from rpc raftchat.v1.RoomService.PreviewChange
+   */
+  previewChange: {
+    methodKind: "unary";
+    input: typeof PreviewChangeRequestSchema;
+    output: typeof PreviewChangeResponseSchema;
+  },
+  /**
    * ListRooms lists the active rooms of the caller with their unread counts and
    * last messages, but no threads. The rooms to which the caller is invited are
    * first. The others are sorted by the time of their last message or else of
@@ -1859,8 +2091,9 @@ export const RoomService: GenService<{
    * the guests of an application, unless they are moderators of the room. They
    * see only bots, and the members who have sent a message, reacted or been
    * mentioned there; with Rules.hide_history, only since the caller has joined.
-   * All methods and events follow this rule, and treat the other members like
-   * users who do not exist.
+   * Those who were members when Rules.send gave the room its audience also still
+   * see each other. All methods and events follow this rule, and treat the other
+   * members like users who do not exist.
    *
    * Callers: members of the room, who can also list the invited and the banned
    * users. Invited users can list only the owner and the moderators, and must

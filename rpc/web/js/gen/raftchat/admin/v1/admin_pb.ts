@@ -15,7 +15,7 @@ import { file_raftchat_v1_message } from "../../v1/message_pb.ts";
 import { file_raftchat_v1_method } from "../../v1/method_pb.ts";
 import type { AccountKind } from "../../v1/profile_pb.ts";
 import { file_raftchat_v1_profile } from "../../v1/profile_pb.ts";
-import type { Member, MemberRole, Room } from "../../v1/room_pb.ts";
+import type { Expectation, Member, MemberRole, Room } from "../../v1/room_pb.ts";
 import { file_raftchat_v1_room } from "../../v1/room_pb.ts";
 import type { Message } from "@bufbuild/protobuf";
 
@@ -23,7 +23,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file raftchat/admin/v1/admin.proto.
  */
 export const file_raftchat_admin_v1_admin: GenFile = /*@__PURE__*/
-  fileDesc("Ch1yYWZ0Y2hhdC9hZG1pbi92MS9hZG1pbi5wcm90bxIRcmFmdGNoYXQuYWRtaW4udjEi0QEKDk1hbmFnZWRBY2NvdW50EiUKB2FjY291bnQYASABKAsyFC5yYWZ0Y2hhdC52MS5BY2NvdW50EhAKCGRpc2FibGVkGAIgASgIEhQKDHN0b3JlZF9ieXRlcxgDIAEoAxIYCgtxdW90YV9ieXRlcxgEIAEoA0gAiAEBEhIKCmZpbGVfYnl0ZXMYBSABKAMSHQoQZmlsZV9xdW90YV9ieXRlcxgGIAEoA0gBiAEBQg4KDF9xdW90YV9ieXRlc0ITChFfZmlsZV9xdW90YV9ieXRlcyL3AQoNTWFuYWdlZFJlcG9ydBIjCgZyZXBvcnQYASABKAsyEy5yYWZ0Y2hhdC52MS5SZXBvcnQSLwoLY3JlYXRlX3RpbWUYAiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEh8KBHJvb20YAyABKAsyES5yYWZ0Y2hhdC52MS5Sb29tEhcKD21lc3NhZ2VfZGVsZXRlZBgEIAEoCBIwCgxyZXNvbHZlX3RpbWUYBSABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEhAKCHJlc29sdmVyGAYgASgJEhIKCnJlc29sdXRpb24YByABKAkiaAoEU2luaxIMCgRuYW1lGAEgASgJEiYKA2xhZxgCIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIqCgdtYXhfbGFnGAMgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uImcKE0xpc3RBY2NvdW50c1JlcXVlc3QSDwoHcGF0dGVybhgBIAEoCRIRCglwYWdlX3NpemUYAiABKAUSEgoKcGFnZV90b2tlbhgDIAEoCRIYChBwcmV2aWV3X2RlbGV0aW9uGAQgASgIIqIBChRMaXN0QWNjb3VudHNSZXNwb25zZRIzCghhY2NvdW50cxgBIAMoCzIhLnJhZnRjaGF0LmFkbWluLnYxLk1hbmFnZWRBY2NvdW50EhcKD25leHRfcGFnZV90b2tlbhgCIAEoCRI8ChBkZWxldGlvbl9wcmV2aWV3GAMgASgLMiIucmFmdGNoYXQuYWRtaW4udjEuRGVsZXRpb25QcmV2aWV3ImgKD0RlbGV0aW9uUHJldmlldxIPCgdkZWxldGVkGAEgASgIEhAKCGVyYXNhYmxlGAIgASgIEhQKDGhlbGRfcm9vbV9pZBgDIAEoCRIcChRlcmFzdXJlX2hlbGRfcm9vbV9pZBgEIAEoCSIvChpMaXN0TGFyZ2VzdEFjY291bnRzUmVxdWVzdBIRCglwYWdlX3NpemUYASABKAUiUgobTGlzdExhcmdlc3RBY2NvdW50c1Jlc3BvbnNlEjMKCGFjY291bnRzGAEgAygLMiEucmFmdGNoYXQuYWRtaW4udjEuTWFuYWdlZEFjY291bnQiiwEKFENyZWF0ZUFjY291bnRSZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIMCgRuYW1lGAIgASgJEiYKBGtpbmQYAyABKA4yGC5yYWZ0Y2hhdC52MS5BY2NvdW50S2luZBIVCghwYXNzd29yZBgEIAEoCUIDgAEBEhAKCG9wZXJhdG9yGAUgASgIIksKFUNyZWF0ZUFjY291bnRSZXNwb25zZRIyCgdhY2NvdW50GAEgASgLMiEucmFmdGNoYXQuYWRtaW4udjEuTWFuYWdlZEFjY291bnQitQIKFFVwZGF0ZUFjY291bnRSZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIMCgR1c2VyGAIgASgJEiYKBGtpbmQYAyABKA4yGC5yYWZ0Y2hhdC52MS5BY2NvdW50S2luZBIVCghwYXNzd29yZBgEIAEoCUIDgAEBEhUKCG9wZXJhdG9yGAUgASgISACIAQESFQoIZGlzYWJsZWQYBiABKAhIAYgBARIUCgxlbmRfc2Vzc2lvbnMYByABKAgSGAoLcXVvdGFfYnl0ZXMYCCABKANIAogBARIdChBmaWxlX3F1b3RhX2J5dGVzGAkgASgDSAOIAQFCCwoJX29wZXJhdG9yQgsKCV9kaXNhYmxlZEIOCgxfcXVvdGFfYnl0ZXNCEwoRX2ZpbGVfcXVvdGFfYnl0ZXMiXAoVVXBkYXRlQWNjb3VudFJlc3BvbnNlEjIKB2FjY291bnQYASABKAsyIS5yYWZ0Y2hhdC5hZG1pbi52MS5NYW5hZ2VkQWNjb3VudBIPCgdjcmVhdGVkGAIgASgIIjEKEkNyZWF0ZVRva2VuUmVxdWVzdBIMCgR1c2VyGAEgASgJEg0KBWxhYmVsGAIgASgJIikKE0NyZWF0ZVRva2VuUmVzcG9uc2USEgoFdG9rZW4YASABKAlCA4ABASJJChREZWxldGVBY2NvdW50UmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSDAoEdXNlchgCIAEoCRINCgVlcmFzZRgDIAEoCCIXChVEZWxldGVBY2NvdW50UmVzcG9uc2UiOAoSUmVsZWFzZU5hbWVSZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIMCgRuYW1lGAIgASgJIhUKE1JlbGVhc2VOYW1lUmVzcG9uc2UibAoQTGlzdFJvb21zUmVxdWVzdBIPCgdwYXR0ZXJuGAEgASgJEhEKCXBhZ2Vfc2l6ZRgCIAEoBRISCgpwYWdlX3Rva2VuGAMgASgJEgwKBHVzZXIYBCABKAkSEgoKbGVnYWxfaG9sZBgFIAEoCCJOChFMaXN0Um9vbXNSZXNwb25zZRIgCgVyb29tcxgBIAMoCzIRLnJhZnRjaGF0LnYxLlJvb20SFwoPbmV4dF9wYWdlX3Rva2VuGAIgASgJInMKEkxpc3RNZW1iZXJzUmVxdWVzdBIPCgdyb29tX2lkGAEgASgJEhEKCXBhZ2Vfc2l6ZRgCIAEoBRISCgpwYWdlX3Rva2VuGAMgASgJEiUKBHJvbGUYBCABKA4yFy5yYWZ0Y2hhdC52MS5NZW1iZXJSb2xlIlQKE0xpc3RNZW1iZXJzUmVzcG9uc2USJAoHbWVtYmVycxgBIAMoCzITLnJhZnRjaGF0LnYxLk1lbWJlchIXCg9uZXh0X3BhZ2VfdG9rZW4YAiABKAkifQoOU2V0Um9sZVJlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEg8KB3Jvb21faWQYAiABKAkSDAoEdXNlchgDIAEoCRIlCgRyb2xlGAQgASgOMhcucmFmdGNoYXQudjEuTWVtYmVyUm9sZRIPCgdlbmRfYmFuGAUgASgIIhEKD1NldFJvbGVSZXNwb25zZSKWAQoXU2V0UmVjb3JkS2VlcGluZ1JlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEg8KB3Jvb21faWQYAiABKAkSGgoNa2VlcF92ZXJzaW9ucxgDIAEoCEgAiAEBEhcKCmxlZ2FsX2hvbGQYBCABKAhIAYgBAUIQCg5fa2VlcF92ZXJzaW9uc0INCgtfbGVnYWxfaG9sZCI7ChhTZXRSZWNvcmRLZWVwaW5nUmVzcG9uc2USHwoEcm9vbRgBIAEoCzIRLnJhZnRjaGF0LnYxLlJvb20iOgoRRGVsZXRlUm9vbVJlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEg8KB3Jvb21faWQYAiABKAkiFAoSRGVsZXRlUm9vbVJlc3BvbnNlImsKFURlbGV0ZU1lc3NhZ2VzUmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSDwoHcm9vbV9pZBgCIAEoCRIMCgRzZXFzGAMgAygEEh0KFWVyYXNlX2RlbGV0ZWRfc2VuZGVycxgEIAEoCCIYChZEZWxldGVNZXNzYWdlc1Jlc3BvbnNlIk0KEkxpc3RSZXBvcnRzUmVxdWVzdBIRCglwYWdlX3NpemUYASABKAUSEgoKcGFnZV90b2tlbhgCIAEoCRIQCghyZXNvbHZlZBgDIAEoCCJhChNMaXN0UmVwb3J0c1Jlc3BvbnNlEjEKB3JlcG9ydHMYASADKAsyIC5yYWZ0Y2hhdC5hZG1pbi52MS5NYW5hZ2VkUmVwb3J0EhcKD25leHRfcGFnZV90b2tlbhgCIAEoCSJTChRSZXNvbHZlUmVwb3J0UmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSEQoJcmVwb3J0X2lkGAIgASgJEhIKCnJlc29sdXRpb24YAyABKAkiFwoVUmVzb2x2ZVJlcG9ydFJlc3BvbnNlIhQKEkdldFNldHRpbmdzUmVxdWVzdCKGAQoTR2V0U2V0dGluZ3NSZXNwb25zZRInCghzZXR0aW5ncxgBIAEoCzIVLnJhZnRjaGF0LnYxLlNldHRpbmdzEjAKDWJhY2t1cF93aW5kb3cYAiABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SFAoMc3RvcmVzX2ZpbGVzGAMgASgIIowFChVVcGRhdGVTZXR0aW5nc1JlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEi4KC2VkaXRfd2luZG93GAIgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEjAKDWRlbGV0ZV93aW5kb3cYAyABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SLAoJcmV0ZW50aW9uGAQgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEhsKDmd1ZXN0c19hbGxvd2VkGAUgASgISACIAQESIAoTcmVnaXN0cmF0aW9uX2Nsb3NlZBgGIAEoCEgBiAEBEiUKGGxvbmdlcl9yZXRlbnRpb25fYWxsb3dlZBgHIAEoCEgCiAEBEhgKC3F1b3RhX2J5dGVzGAggASgDSAOIAQESGwoObWF4X2ZpbGVfYnl0ZXMYCSABKANIBIgBARIdChBmaWxlX3F1b3RhX2J5dGVzGAogASgDSAWIAQESIwoWZ3Vlc3RfZmlsZV9xdW90YV9ieXRlcxgLIAEoA0gGiAEBEjAKDWJhY2t1cF93aW5kb3cYDCABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SHwoXY29uZmlybV9iYWNrdXBfZGVsZXRpb24YDSABKAhCEQoPX2d1ZXN0c19hbGxvd2VkQhYKFF9yZWdpc3RyYXRpb25fY2xvc2VkQhsKGV9sb25nZXJfcmV0ZW50aW9uX2FsbG93ZWRCDgoMX3F1b3RhX2J5dGVzQhEKD19tYXhfZmlsZV9ieXRlc0ITChFfZmlsZV9xdW90YV9ieXRlc0IZChdfZ3Vlc3RfZmlsZV9xdW90YV9ieXRlcyJzChZVcGRhdGVTZXR0aW5nc1Jlc3BvbnNlEicKCHNldHRpbmdzGAEgASgLMhUucmFmdGNoYXQudjEuU2V0dGluZ3MSMAoNYmFja3VwX3dpbmRvdxgCIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbiISChBMaXN0U2lua3NSZXF1ZXN0IjsKEUxpc3RTaW5rc1Jlc3BvbnNlEiYKBXNpbmtzGAEgAygLMhcucmFmdGNoYXQuYWRtaW4udjEuU2luazLhDgoMQWRtaW5TZXJ2aWNlEmYKDExpc3RBY2NvdW50cxImLnJhZnRjaGF0LmFkbWluLnYxLkxpc3RBY2NvdW50c1JlcXVlc3QaJy5yYWZ0Y2hhdC5hZG1pbi52MS5MaXN0QWNjb3VudHNSZXNwb25zZSIFiOH9BgESewoTTGlzdExhcmdlc3RBY2NvdW50cxItLnJhZnRjaGF0LmFkbWluLnYxLkxpc3RMYXJnZXN0QWNjb3VudHNSZXF1ZXN0Gi4ucmFmdGNoYXQuYWRtaW4udjEuTGlzdExhcmdlc3RBY2NvdW50c1Jlc3BvbnNlIgWI4f0GARJpCg1DcmVhdGVBY2NvdW50EicucmFmdGNoYXQuYWRtaW4udjEuQ3JlYXRlQWNjb3VudFJlcXVlc3QaKC5yYWZ0Y2hhdC5hZG1pbi52MS5DcmVhdGVBY2NvdW50UmVzcG9uc2UiBYjh/QYDEmkKDVVwZGF0ZUFjY291bnQSJy5yYWZ0Y2hhdC5hZG1pbi52MS5VcGRhdGVBY2NvdW50UmVxdWVzdBooLnJhZnRjaGF0LmFkbWluLnYxLlVwZGF0ZUFjY291bnRSZXNwb25zZSIFiOH9BgMSYwoLQ3JlYXRlVG9rZW4SJS5yYWZ0Y2hhdC5hZG1pbi52MS5DcmVhdGVUb2tlblJlcXVlc3QaJi5yYWZ0Y2hhdC5hZG1pbi52MS5DcmVhdGVUb2tlblJlc3BvbnNlIgWI4f0GAxJpCg1EZWxldGVBY2NvdW50EicucmFmdGNoYXQuYWRtaW4udjEuRGVsZXRlQWNjb3VudFJlcXVlc3QaKC5yYWZ0Y2hhdC5hZG1pbi52MS5EZWxldGVBY2NvdW50UmVzcG9uc2UiBYjh/QYDEmMKC1JlbGVhc2VOYW1lEiUucmFmdGNoYXQuYWRtaW4udjEuUmVsZWFzZU5hbWVSZXF1ZXN0GiYucmFmdGNoYXQuYWRtaW4udjEuUmVsZWFzZU5hbWVSZXNwb25zZSIFiOH9BgMSXQoJTGlzdFJvb21zEiMucmFmdGNoYXQuYWRtaW4udjEuTGlzdFJvb21zUmVxdWVzdBokLnJhZnRjaGF0LmFkbWluLnYxLkxpc3RSb29tc1Jlc3BvbnNlIgWI4f0GARJjCgtMaXN0TWVtYmVycxIlLnJhZnRjaGF0LmFkbWluLnYxLkxpc3RNZW1iZXJzUmVxdWVzdBomLnJhZnRjaGF0LmFkbWluLnYxLkxpc3RNZW1iZXJzUmVzcG9uc2UiBYjh/QYBElcKB1NldFJvbGUSIS5yYWZ0Y2hhdC5hZG1pbi52MS5TZXRSb2xlUmVxdWVzdBoiLnJhZnRjaGF0LmFkbWluLnYxLlNldFJvbGVSZXNwb25zZSIFiOH9BgMScgoQU2V0UmVjb3JkS2VlcGluZxIqLnJhZnRjaGF0LmFkbWluLnYxLlNldFJlY29yZEtlZXBpbmdSZXF1ZXN0GisucmFmdGNoYXQuYWRtaW4udjEuU2V0UmVjb3JkS2VlcGluZ1Jlc3BvbnNlIgWI4f0GAxJgCgpEZWxldGVSb29tEiQucmFmdGNoYXQuYWRtaW4udjEuRGVsZXRlUm9vbVJlcXVlc3QaJS5yYWZ0Y2hhdC5hZG1pbi52MS5EZWxldGVSb29tUmVzcG9uc2UiBYjh/QYDEmwKDkRlbGV0ZU1lc3NhZ2VzEigucmFmdGNoYXQuYWRtaW4udjEuRGVsZXRlTWVzc2FnZXNSZXF1ZXN0GikucmFmdGNoYXQuYWRtaW4udjEuRGVsZXRlTWVzc2FnZXNSZXNwb25zZSIFiOH9BgMSYwoLTGlzdFJlcG9ydHMSJS5yYWZ0Y2hhdC5hZG1pbi52MS5MaXN0UmVwb3J0c1JlcXVlc3QaJi5yYWZ0Y2hhdC5hZG1pbi52MS5MaXN0UmVwb3J0c1Jlc3BvbnNlIgWI4f0GARJpCg1SZXNvbHZlUmVwb3J0EicucmFmdGNoYXQuYWRtaW4udjEuUmVzb2x2ZVJlcG9ydFJlcXVlc3QaKC5yYWZ0Y2hhdC5hZG1pbi52MS5SZXNvbHZlUmVwb3J0UmVzcG9uc2UiBYjh/QYDEmMKC0dldFNldHRpbmdzEiUucmFmdGNoYXQuYWRtaW4udjEuR2V0U2V0dGluZ3NSZXF1ZXN0GiYucmFmdGNoYXQuYWRtaW4udjEuR2V0U2V0dGluZ3NSZXNwb25zZSIFiOH9BgESbAoOVXBkYXRlU2V0dGluZ3MSKC5yYWZ0Y2hhdC5hZG1pbi52MS5VcGRhdGVTZXR0aW5nc1JlcXVlc3QaKS5yYWZ0Y2hhdC5hZG1pbi52MS5VcGRhdGVTZXR0aW5nc1Jlc3BvbnNlIgWI4f0GAxJdCglMaXN0U2lua3MSIy5yYWZ0Y2hhdC5hZG1pbi52MS5MaXN0U2lua3NSZXF1ZXN0GiQucmFmdGNoYXQuYWRtaW4udjEuTGlzdFNpbmtzUmVzcG9uc2UiBYjh/QYBQiZaJGV4YW1wbGUuY29tL2NoYXQvcnBjL2FkbWlucGI7YWRtaW5wYmIGcHJvdG8z", [file_google_protobuf_duration, file_google_protobuf_timestamp, file_raftchat_v1_account, file_raftchat_v1_cluster, file_raftchat_v1_message, file_raftchat_v1_method, file_raftchat_v1_profile, file_raftchat_v1_room]);
+  fileDesc("Ch1yYWZ0Y2hhdC9hZG1pbi92MS9hZG1pbi5wcm90bxIRcmFmdGNoYXQuYWRtaW4udjEi0QEKDk1hbmFnZWRBY2NvdW50EiUKB2FjY291bnQYASABKAsyFC5yYWZ0Y2hhdC52MS5BY2NvdW50EhAKCGRpc2FibGVkGAIgASgIEhQKDHN0b3JlZF9ieXRlcxgDIAEoAxIYCgtxdW90YV9ieXRlcxgEIAEoA0gAiAEBEhIKCmZpbGVfYnl0ZXMYBSABKAMSHQoQZmlsZV9xdW90YV9ieXRlcxgGIAEoA0gBiAEBQg4KDF9xdW90YV9ieXRlc0ITChFfZmlsZV9xdW90YV9ieXRlcyL3AQoNTWFuYWdlZFJlcG9ydBIjCgZyZXBvcnQYASABKAsyEy5yYWZ0Y2hhdC52MS5SZXBvcnQSLwoLY3JlYXRlX3RpbWUYAiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEh8KBHJvb20YAyABKAsyES5yYWZ0Y2hhdC52MS5Sb29tEhcKD21lc3NhZ2VfZGVsZXRlZBgEIAEoCBIwCgxyZXNvbHZlX3RpbWUYBSABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEhAKCHJlc29sdmVyGAYgASgJEhIKCnJlc29sdXRpb24YByABKAkiaAoEU2luaxIMCgRuYW1lGAEgASgJEiYKA2xhZxgCIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIqCgdtYXhfbGFnGAMgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uImcKE0xpc3RBY2NvdW50c1JlcXVlc3QSDwoHcGF0dGVybhgBIAEoCRIRCglwYWdlX3NpemUYAiABKAUSEgoKcGFnZV90b2tlbhgDIAEoCRIYChBwcmV2aWV3X2RlbGV0aW9uGAQgASgIIqIBChRMaXN0QWNjb3VudHNSZXNwb25zZRIzCghhY2NvdW50cxgBIAMoCzIhLnJhZnRjaGF0LmFkbWluLnYxLk1hbmFnZWRBY2NvdW50EhcKD25leHRfcGFnZV90b2tlbhgCIAEoCRI8ChBkZWxldGlvbl9wcmV2aWV3GAMgASgLMiIucmFmdGNoYXQuYWRtaW4udjEuRGVsZXRpb25QcmV2aWV3IvIBCg9EZWxldGlvblByZXZpZXcSDwoHZGVsZXRlZBgBIAEoCBIQCghlcmFzYWJsZRgCIAEoCBIUCgxoZWxkX3Jvb21faWQYAyABKAkSHAoUZXJhc3VyZV9oZWxkX3Jvb21faWQYBCABKAkSMgoLb3duZWRfcm9vbXMYPCABKAsyHS5yYWZ0Y2hhdC5hZG1pbi52MS5Sb29tU2FtcGxlEjYKD2FiYW5kb25lZF9yb29tcxg9IAEoCzIdLnJhZnRjaGF0LmFkbWluLnYxLlJvb21TYW1wbGUSHAoUZGVsZXRlZF9kaXJlY3Rfcm9vbXMYPiABKA0iLwoaTGlzdExhcmdlc3RBY2NvdW50c1JlcXVlc3QSEQoJcGFnZV9zaXplGAEgASgFIlIKG0xpc3RMYXJnZXN0QWNjb3VudHNSZXNwb25zZRIzCghhY2NvdW50cxgBIAMoCzIhLnJhZnRjaGF0LmFkbWluLnYxLk1hbmFnZWRBY2NvdW50IosBChRDcmVhdGVBY2NvdW50UmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSDAoEbmFtZRgCIAEoCRImCgRraW5kGAMgASgOMhgucmFmdGNoYXQudjEuQWNjb3VudEtpbmQSFQoIcGFzc3dvcmQYBCABKAlCA4ABARIQCghvcGVyYXRvchgFIAEoCCJLChVDcmVhdGVBY2NvdW50UmVzcG9uc2USMgoHYWNjb3VudBgBIAEoCzIhLnJhZnRjaGF0LmFkbWluLnYxLk1hbmFnZWRBY2NvdW50IrUCChRVcGRhdGVBY2NvdW50UmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSDAoEdXNlchgCIAEoCRImCgRraW5kGAMgASgOMhgucmFmdGNoYXQudjEuQWNjb3VudEtpbmQSFQoIcGFzc3dvcmQYBCABKAlCA4ABARIVCghvcGVyYXRvchgFIAEoCEgAiAEBEhUKCGRpc2FibGVkGAYgASgISAGIAQESFAoMZW5kX3Nlc3Npb25zGAcgASgIEhgKC3F1b3RhX2J5dGVzGAggASgDSAKIAQESHQoQZmlsZV9xdW90YV9ieXRlcxgJIAEoA0gDiAEBQgsKCV9vcGVyYXRvckILCglfZGlzYWJsZWRCDgoMX3F1b3RhX2J5dGVzQhMKEV9maWxlX3F1b3RhX2J5dGVzIlwKFVVwZGF0ZUFjY291bnRSZXNwb25zZRIyCgdhY2NvdW50GAEgASgLMiEucmFmdGNoYXQuYWRtaW4udjEuTWFuYWdlZEFjY291bnQSDwoHY3JlYXRlZBgCIAEoCCIxChJDcmVhdGVUb2tlblJlcXVlc3QSDAoEdXNlchgBIAEoCRINCgVsYWJlbBgCIAEoCSIpChNDcmVhdGVUb2tlblJlc3BvbnNlEhIKBXRva2VuGAEgASgJQgOAAQEiSQoURGVsZXRlQWNjb3VudFJlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEgwKBHVzZXIYAiABKAkSDQoFZXJhc2UYAyABKAgiFwoVRGVsZXRlQWNjb3VudFJlc3BvbnNlIjgKElJlbGVhc2VOYW1lUmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSDAoEbmFtZRgCIAEoCSIVChNSZWxlYXNlTmFtZVJlc3BvbnNlImwKEExpc3RSb29tc1JlcXVlc3QSDwoHcGF0dGVybhgBIAEoCRIRCglwYWdlX3NpemUYAiABKAUSEgoKcGFnZV90b2tlbhgDIAEoCRIMCgR1c2VyGAQgASgJEhIKCmxlZ2FsX2hvbGQYBSABKAgiTgoRTGlzdFJvb21zUmVzcG9uc2USIAoFcm9vbXMYASADKAsyES5yYWZ0Y2hhdC52MS5Sb29tEhcKD25leHRfcGFnZV90b2tlbhgCIAEoCSJzChJMaXN0TWVtYmVyc1JlcXVlc3QSDwoHcm9vbV9pZBgBIAEoCRIRCglwYWdlX3NpemUYAiABKAUSEgoKcGFnZV90b2tlbhgDIAEoCRIlCgRyb2xlGAQgASgOMhcucmFmdGNoYXQudjEuTWVtYmVyUm9sZSJUChNMaXN0TWVtYmVyc1Jlc3BvbnNlEiQKB21lbWJlcnMYASADKAsyEy5yYWZ0Y2hhdC52MS5NZW1iZXISFwoPbmV4dF9wYWdlX3Rva2VuGAIgASgJIqkBCg5TZXRSb2xlUmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSDwoHcm9vbV9pZBgCIAEoCRIMCgR1c2VyGAMgASgJEiUKBHJvbGUYBCABKA4yFy5yYWZ0Y2hhdC52MS5NZW1iZXJSb2xlEg8KB2VuZF9iYW4YBSABKAgSKgoIZXhwZWN0ZWQYPCABKAsyGC5yYWZ0Y2hhdC52MS5FeHBlY3RhdGlvbiIRCg9TZXRSb2xlUmVzcG9uc2UiwgEKF1NldFJlY29yZEtlZXBpbmdSZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIPCgdyb29tX2lkGAIgASgJEhoKDWtlZXBfdmVyc2lvbnMYAyABKAhIAIgBARIXCgpsZWdhbF9ob2xkGAQgASgISAGIAQESKgoIZXhwZWN0ZWQYPCABKAsyGC5yYWZ0Y2hhdC52MS5FeHBlY3RhdGlvbkIQCg5fa2VlcF92ZXJzaW9uc0INCgtfbGVnYWxfaG9sZCI7ChhTZXRSZWNvcmRLZWVwaW5nUmVzcG9uc2USHwoEcm9vbRgBIAEoCzIRLnJhZnRjaGF0LnYxLlJvb20iZgoRRGVsZXRlUm9vbVJlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEg8KB3Jvb21faWQYAiABKAkSKgoIZXhwZWN0ZWQYPCABKAsyGC5yYWZ0Y2hhdC52MS5FeHBlY3RhdGlvbiIUChJEZWxldGVSb29tUmVzcG9uc2UiKgoKUm9vbVNhbXBsZRINCgVjb3VudBgBIAEoDRINCgVuYW1lcxgCIAMoCSLeAQoUUHJldmlld0NoYW5nZVJlcXVlc3QSNQoIc2V0X3JvbGUYASABKAsyIS5yYWZ0Y2hhdC5hZG1pbi52MS5TZXRSb2xlUmVxdWVzdEgAEkgKEnNldF9yZWNvcmRfa2VlcGluZxgCIAEoCzIqLnJhZnRjaGF0LmFkbWluLnYxLlNldFJlY29yZEtlZXBpbmdSZXF1ZXN0SAASOwoLZGVsZXRlX3Jvb20YAyABKAsyJC5yYWZ0Y2hhdC5hZG1pbi52MS5EZWxldGVSb29tUmVxdWVzdEgAQggKBmNoYW5nZSJ7ChVQcmV2aWV3Q2hhbmdlUmVzcG9uc2USKgoIZXhwZWN0ZWQYASABKAsyGC5yYWZ0Y2hhdC52MS5FeHBlY3RhdGlvbhIVCg1pbnZpdGVkX3VzZXJzGAIgAygJEh8KBHJvb20YAyABKAsyES5yYWZ0Y2hhdC52MS5Sb29tImsKFURlbGV0ZU1lc3NhZ2VzUmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSDwoHcm9vbV9pZBgCIAEoCRIMCgRzZXFzGAMgAygEEh0KFWVyYXNlX2RlbGV0ZWRfc2VuZGVycxgEIAEoCCIYChZEZWxldGVNZXNzYWdlc1Jlc3BvbnNlIk0KEkxpc3RSZXBvcnRzUmVxdWVzdBIRCglwYWdlX3NpemUYASABKAUSEgoKcGFnZV90b2tlbhgCIAEoCRIQCghyZXNvbHZlZBgDIAEoCCJhChNMaXN0UmVwb3J0c1Jlc3BvbnNlEjEKB3JlcG9ydHMYASADKAsyIC5yYWZ0Y2hhdC5hZG1pbi52MS5NYW5hZ2VkUmVwb3J0EhcKD25leHRfcGFnZV90b2tlbhgCIAEoCSJ/ChRSZXNvbHZlUmVwb3J0UmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSEQoJcmVwb3J0X2lkGAIgASgJEhIKCnJlc29sdXRpb24YAyABKAkSKgoIZXhwZWN0ZWQYPCABKAsyGC5yYWZ0Y2hhdC52MS5FeHBlY3RhdGlvbiIXChVSZXNvbHZlUmVwb3J0UmVzcG9uc2UiFAoSR2V0U2V0dGluZ3NSZXF1ZXN0IoYBChNHZXRTZXR0aW5nc1Jlc3BvbnNlEicKCHNldHRpbmdzGAEgASgLMhUucmFmdGNoYXQudjEuU2V0dGluZ3MSMAoNYmFja3VwX3dpbmRvdxgCIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIUCgxzdG9yZXNfZmlsZXMYAyABKAgijAUKFVVwZGF0ZVNldHRpbmdzUmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSLgoLZWRpdF93aW5kb3cYAiABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SMAoNZGVsZXRlX3dpbmRvdxgDIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIsCglyZXRlbnRpb24YBCABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SGwoOZ3Vlc3RzX2FsbG93ZWQYBSABKAhIAIgBARIgChNyZWdpc3RyYXRpb25fY2xvc2VkGAYgASgISAGIAQESJQoYbG9uZ2VyX3JldGVudGlvbl9hbGxvd2VkGAcgASgISAKIAQESGAoLcXVvdGFfYnl0ZXMYCCABKANIA4gBARIbCg5tYXhfZmlsZV9ieXRlcxgJIAEoA0gEiAEBEh0KEGZpbGVfcXVvdGFfYnl0ZXMYCiABKANIBYgBARIjChZndWVzdF9maWxlX3F1b3RhX2J5dGVzGAsgASgDSAaIAQESMAoNYmFja3VwX3dpbmRvdxgMIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIfChdjb25maXJtX2JhY2t1cF9kZWxldGlvbhgNIAEoCEIRCg9fZ3Vlc3RzX2FsbG93ZWRCFgoUX3JlZ2lzdHJhdGlvbl9jbG9zZWRCGwoZX2xvbmdlcl9yZXRlbnRpb25fYWxsb3dlZEIOCgxfcXVvdGFfYnl0ZXNCEQoPX21heF9maWxlX2J5dGVzQhMKEV9maWxlX3F1b3RhX2J5dGVzQhkKF19ndWVzdF9maWxlX3F1b3RhX2J5dGVzInMKFlVwZGF0ZVNldHRpbmdzUmVzcG9uc2USJwoIc2V0dGluZ3MYASABKAsyFS5yYWZ0Y2hhdC52MS5TZXR0aW5ncxIwCg1iYWNrdXBfd2luZG93GAIgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uIhIKEExpc3RTaW5rc1JlcXVlc3QiOwoRTGlzdFNpbmtzUmVzcG9uc2USJgoFc2lua3MYASADKAsyFy5yYWZ0Y2hhdC5hZG1pbi52MS5TaW5rMswPCgxBZG1pblNlcnZpY2USZgoMTGlzdEFjY291bnRzEiYucmFmdGNoYXQuYWRtaW4udjEuTGlzdEFjY291bnRzUmVxdWVzdBonLnJhZnRjaGF0LmFkbWluLnYxLkxpc3RBY2NvdW50c1Jlc3BvbnNlIgWI4f0GARJ7ChNMaXN0TGFyZ2VzdEFjY291bnRzEi0ucmFmdGNoYXQuYWRtaW4udjEuTGlzdExhcmdlc3RBY2NvdW50c1JlcXVlc3QaLi5yYWZ0Y2hhdC5hZG1pbi52MS5MaXN0TGFyZ2VzdEFjY291bnRzUmVzcG9uc2UiBYjh/QYBEmkKDUNyZWF0ZUFjY291bnQSJy5yYWZ0Y2hhdC5hZG1pbi52MS5DcmVhdGVBY2NvdW50UmVxdWVzdBooLnJhZnRjaGF0LmFkbWluLnYxLkNyZWF0ZUFjY291bnRSZXNwb25zZSIFiOH9BgMSaQoNVXBkYXRlQWNjb3VudBInLnJhZnRjaGF0LmFkbWluLnYxLlVwZGF0ZUFjY291bnRSZXF1ZXN0GigucmFmdGNoYXQuYWRtaW4udjEuVXBkYXRlQWNjb3VudFJlc3BvbnNlIgWI4f0GAxJjCgtDcmVhdGVUb2tlbhIlLnJhZnRjaGF0LmFkbWluLnYxLkNyZWF0ZVRva2VuUmVxdWVzdBomLnJhZnRjaGF0LmFkbWluLnYxLkNyZWF0ZVRva2VuUmVzcG9uc2UiBYjh/QYDEmkKDURlbGV0ZUFjY291bnQSJy5yYWZ0Y2hhdC5hZG1pbi52MS5EZWxldGVBY2NvdW50UmVxdWVzdBooLnJhZnRjaGF0LmFkbWluLnYxLkRlbGV0ZUFjY291bnRSZXNwb25zZSIFiOH9BgMSYwoLUmVsZWFzZU5hbWUSJS5yYWZ0Y2hhdC5hZG1pbi52MS5SZWxlYXNlTmFtZVJlcXVlc3QaJi5yYWZ0Y2hhdC5hZG1pbi52MS5SZWxlYXNlTmFtZVJlc3BvbnNlIgWI4f0GAxJdCglMaXN0Um9vbXMSIy5yYWZ0Y2hhdC5hZG1pbi52MS5MaXN0Um9vbXNSZXF1ZXN0GiQucmFmdGNoYXQuYWRtaW4udjEuTGlzdFJvb21zUmVzcG9uc2UiBYjh/QYBEmMKC0xpc3RNZW1iZXJzEiUucmFmdGNoYXQuYWRtaW4udjEuTGlzdE1lbWJlcnNSZXF1ZXN0GiYucmFmdGNoYXQuYWRtaW4udjEuTGlzdE1lbWJlcnNSZXNwb25zZSIFiOH9BgESVwoHU2V0Um9sZRIhLnJhZnRjaGF0LmFkbWluLnYxLlNldFJvbGVSZXF1ZXN0GiIucmFmdGNoYXQuYWRtaW4udjEuU2V0Um9sZVJlc3BvbnNlIgWI4f0GAxJyChBTZXRSZWNvcmRLZWVwaW5nEioucmFmdGNoYXQuYWRtaW4udjEuU2V0UmVjb3JkS2VlcGluZ1JlcXVlc3QaKy5yYWZ0Y2hhdC5hZG1pbi52MS5TZXRSZWNvcmRLZWVwaW5nUmVzcG9uc2UiBYjh/QYDEmAKCkRlbGV0ZVJvb20SJC5yYWZ0Y2hhdC5hZG1pbi52MS5EZWxldGVSb29tUmVxdWVzdBolLnJhZnRjaGF0LmFkbWluLnYxLkRlbGV0ZVJvb21SZXNwb25zZSIFiOH9BgMSaQoNUHJldmlld0NoYW5nZRInLnJhZnRjaGF0LmFkbWluLnYxLlByZXZpZXdDaGFuZ2VSZXF1ZXN0GigucmFmdGNoYXQuYWRtaW4udjEuUHJldmlld0NoYW5nZVJlc3BvbnNlIgWI4f0GARJsCg5EZWxldGVNZXNzYWdlcxIoLnJhZnRjaGF0LmFkbWluLnYxLkRlbGV0ZU1lc3NhZ2VzUmVxdWVzdBopLnJhZnRjaGF0LmFkbWluLnYxLkRlbGV0ZU1lc3NhZ2VzUmVzcG9uc2UiBYjh/QYDEmMKC0xpc3RSZXBvcnRzEiUucmFmdGNoYXQuYWRtaW4udjEuTGlzdFJlcG9ydHNSZXF1ZXN0GiYucmFmdGNoYXQuYWRtaW4udjEuTGlzdFJlcG9ydHNSZXNwb25zZSIFiOH9BgESaQoNUmVzb2x2ZVJlcG9ydBInLnJhZnRjaGF0LmFkbWluLnYxLlJlc29sdmVSZXBvcnRSZXF1ZXN0GigucmFmdGNoYXQuYWRtaW4udjEuUmVzb2x2ZVJlcG9ydFJlc3BvbnNlIgWI4f0GAxJjCgtHZXRTZXR0aW5ncxIlLnJhZnRjaGF0LmFkbWluLnYxLkdldFNldHRpbmdzUmVxdWVzdBomLnJhZnRjaGF0LmFkbWluLnYxLkdldFNldHRpbmdzUmVzcG9uc2UiBYjh/QYBEmwKDlVwZGF0ZVNldHRpbmdzEigucmFmdGNoYXQuYWRtaW4udjEuVXBkYXRlU2V0dGluZ3NSZXF1ZXN0GikucmFmdGNoYXQuYWRtaW4udjEuVXBkYXRlU2V0dGluZ3NSZXNwb25zZSIFiOH9BgMSXQoJTGlzdFNpbmtzEiMucmFmdGNoYXQuYWRtaW4udjEuTGlzdFNpbmtzUmVxdWVzdBokLnJhZnRjaGF0LmFkbWluLnYxLkxpc3RTaW5rc1Jlc3BvbnNlIgWI4f0GAUImWiRleGFtcGxlLmNvbS9jaGF0L3JwYy9hZG1pbnBiO2FkbWlucGJiBnByb3RvMw", [file_google_protobuf_duration, file_google_protobuf_timestamp, file_raftchat_v1_account, file_raftchat_v1_cluster, file_raftchat_v1_message, file_raftchat_v1_method, file_raftchat_v1_profile, file_raftchat_v1_room]);
 
 /**
  * ManagedAccount is an account as operators see it.
@@ -288,6 +288,28 @@ export type DeletionPreview = Message<"raftchat.admin.v1.DeletionPreview"> & {
    * @generated from field: string erasure_held_room_id = 4;
    */
   erasureHeldRoomId: string;
+
+  /**
+   * The rooms that the account owns, and that get another owner or none.
+   *
+   * @generated from field: raftchat.admin.v1.RoomSample owned_rooms = 60;
+   */
+  ownedRooms?: RoomSample | undefined;
+
+  /**
+   * The private rooms of which the account is the last member. Each is deleted
+   * once none of its authors has an account.
+   *
+   * @generated from field: raftchat.admin.v1.RoomSample abandoned_rooms = 61;
+   */
+  abandonedRooms?: RoomSample | undefined;
+
+  /**
+   * The number of direct rooms that are deleted, because they have no other user.
+   *
+   * @generated from field: uint32 deleted_direct_rooms = 62;
+   */
+  deletedDirectRooms: number;
 };
 
 /**
@@ -797,6 +819,13 @@ export type SetRoleRequest = Message<"raftchat.admin.v1.SetRoleRequest"> & {
    * @generated from field: bool end_ban = 5;
    */
   endBan: boolean;
+
+  /**
+   * What the caller has seen, and accepts.
+   *
+   * @generated from field: raftchat.v1.Expectation expected = 60;
+   */
+  expected?: Expectation | undefined;
 };
 
 /**
@@ -848,6 +877,13 @@ export type SetRecordKeepingRequest = Message<"raftchat.admin.v1.SetRecordKeepin
    * @generated from field: optional bool legal_hold = 4;
    */
   legalHold?: boolean | undefined;
+
+  /**
+   * What the caller has seen, and accepts.
+   *
+   * @generated from field: raftchat.v1.Expectation expected = 60;
+   */
+  expected?: Expectation | undefined;
 };
 
 /**
@@ -889,6 +925,13 @@ export type DeleteRoomRequest = Message<"raftchat.admin.v1.DeleteRoomRequest"> &
    * @generated from field: string room_id = 2;
    */
   roomId: string;
+
+  /**
+   * What the caller has seen, and accepts.
+   *
+   * @generated from field: raftchat.v1.Expectation expected = 60;
+   */
+  expected?: Expectation | undefined;
 };
 
 /**
@@ -910,6 +953,102 @@ export type DeleteRoomResponse = Message<"raftchat.admin.v1.DeleteRoomResponse">
  */
 export const DeleteRoomResponseSchema: GenMessage<DeleteRoomResponse> = /*@__PURE__*/
   messageDesc(file_raftchat_admin_v1_admin, 27);
+
+/**
+ * RoomSample counts rooms, and names the first ones.
+ *
+ * @generated from message raftchat.admin.v1.RoomSample
+ */
+export type RoomSample = Message<"raftchat.admin.v1.RoomSample"> & {
+  /**
+   * @generated from field: uint32 count = 1;
+   */
+  count: number;
+
+  /**
+   * At most five.
+   *
+   * @generated from field: repeated string names = 2;
+   */
+  names: string[];
+};
+
+/**
+ * Describes the message raftchat.admin.v1.RoomSample.
+ * Use `create(RoomSampleSchema)` to create a new message.
+ */
+export const RoomSampleSchema: GenMessage<RoomSample> = /*@__PURE__*/
+  messageDesc(file_raftchat_admin_v1_admin, 28);
+
+/**
+ * @generated from message raftchat.admin.v1.PreviewChangeRequest
+ */
+export type PreviewChangeRequest = Message<"raftchat.admin.v1.PreviewChangeRequest"> & {
+  /**
+   * The request, which needs no operation_id.
+   *
+   * @generated from oneof raftchat.admin.v1.PreviewChangeRequest.change
+   */
+  change: {
+    /**
+     * @generated from field: raftchat.admin.v1.SetRoleRequest set_role = 1;
+     */
+    value: SetRoleRequest;
+    case: "setRole";
+  } | {
+    /**
+     * @generated from field: raftchat.admin.v1.SetRecordKeepingRequest set_record_keeping = 2;
+     */
+    value: SetRecordKeepingRequest;
+    case: "setRecordKeeping";
+  } | {
+    /**
+     * @generated from field: raftchat.admin.v1.DeleteRoomRequest delete_room = 3;
+     */
+    value: DeleteRoomRequest;
+    case: "deleteRoom";
+  } | { case: undefined; value?: undefined };
+};
+
+/**
+ * Describes the message raftchat.admin.v1.PreviewChangeRequest.
+ * Use `create(PreviewChangeRequestSchema)` to create a new message.
+ */
+export const PreviewChangeRequestSchema: GenMessage<PreviewChangeRequest> = /*@__PURE__*/
+  messageDesc(file_raftchat_admin_v1_admin, 29);
+
+/**
+ * @generated from message raftchat.admin.v1.PreviewChangeResponse
+ */
+export type PreviewChangeResponse = Message<"raftchat.admin.v1.PreviewChangeResponse"> & {
+  /**
+   * The present state and the consequences. Pass it unchanged in the request.
+   *
+   * @generated from field: raftchat.v1.Expectation expected = 1;
+   */
+  expected?: Expectation | undefined;
+
+  /**
+   * Up to five of the users whose invitations end.
+   *
+   * @generated from field: repeated string invited_users = 2;
+   */
+  invitedUsers: string[];
+
+  /**
+   * The room before the change, without the fields that depend on a user.
+   *
+   * @generated from field: raftchat.v1.Room room = 3;
+   */
+  room?: Room | undefined;
+};
+
+/**
+ * Describes the message raftchat.admin.v1.PreviewChangeResponse.
+ * Use `create(PreviewChangeResponseSchema)` to create a new message.
+ */
+export const PreviewChangeResponseSchema: GenMessage<PreviewChangeResponse> = /*@__PURE__*/
+  messageDesc(file_raftchat_admin_v1_admin, 30);
 
 /**
  * @generated from message raftchat.admin.v1.DeleteMessagesRequest
@@ -947,7 +1086,7 @@ export type DeleteMessagesRequest = Message<"raftchat.admin.v1.DeleteMessagesReq
  * Use `create(DeleteMessagesRequestSchema)` to create a new message.
  */
 export const DeleteMessagesRequestSchema: GenMessage<DeleteMessagesRequest> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_admin, 28);
+  messageDesc(file_raftchat_admin_v1_admin, 31);
 
 /**
  * @generated from message raftchat.admin.v1.DeleteMessagesResponse
@@ -960,7 +1099,7 @@ export type DeleteMessagesResponse = Message<"raftchat.admin.v1.DeleteMessagesRe
  * Use `create(DeleteMessagesResponseSchema)` to create a new message.
  */
 export const DeleteMessagesResponseSchema: GenMessage<DeleteMessagesResponse> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_admin, 29);
+  messageDesc(file_raftchat_admin_v1_admin, 32);
 
 /**
  * @generated from message raftchat.admin.v1.ListReportsRequest
@@ -989,7 +1128,7 @@ export type ListReportsRequest = Message<"raftchat.admin.v1.ListReportsRequest">
  * Use `create(ListReportsRequestSchema)` to create a new message.
  */
 export const ListReportsRequestSchema: GenMessage<ListReportsRequest> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_admin, 30);
+  messageDesc(file_raftchat_admin_v1_admin, 33);
 
 /**
  * @generated from message raftchat.admin.v1.ListReportsResponse
@@ -1013,7 +1152,7 @@ export type ListReportsResponse = Message<"raftchat.admin.v1.ListReportsResponse
  * Use `create(ListReportsResponseSchema)` to create a new message.
  */
 export const ListReportsResponseSchema: GenMessage<ListReportsResponse> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_admin, 31);
+  messageDesc(file_raftchat_admin_v1_admin, 34);
 
 /**
  * @generated from message raftchat.admin.v1.ResolveReportRequest
@@ -1037,6 +1176,14 @@ export type ResolveReportRequest = Message<"raftchat.admin.v1.ResolveReportReque
    * @generated from field: string resolution = 3;
    */
   resolution: string;
+
+  /**
+   * If it is set, even without a field, the call fails with CHANGED_ELSEWHERE for a
+   * report that is already resolved.
+   *
+   * @generated from field: raftchat.v1.Expectation expected = 60;
+   */
+  expected?: Expectation | undefined;
 };
 
 /**
@@ -1044,7 +1191,7 @@ export type ResolveReportRequest = Message<"raftchat.admin.v1.ResolveReportReque
  * Use `create(ResolveReportRequestSchema)` to create a new message.
  */
 export const ResolveReportRequestSchema: GenMessage<ResolveReportRequest> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_admin, 32);
+  messageDesc(file_raftchat_admin_v1_admin, 35);
 
 /**
  * @generated from message raftchat.admin.v1.ResolveReportResponse
@@ -1057,7 +1204,7 @@ export type ResolveReportResponse = Message<"raftchat.admin.v1.ResolveReportResp
  * Use `create(ResolveReportResponseSchema)` to create a new message.
  */
 export const ResolveReportResponseSchema: GenMessage<ResolveReportResponse> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_admin, 33);
+  messageDesc(file_raftchat_admin_v1_admin, 36);
 
 /**
  * @generated from message raftchat.admin.v1.GetSettingsRequest
@@ -1070,7 +1217,7 @@ export type GetSettingsRequest = Message<"raftchat.admin.v1.GetSettingsRequest">
  * Use `create(GetSettingsRequestSchema)` to create a new message.
  */
 export const GetSettingsRequestSchema: GenMessage<GetSettingsRequest> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_admin, 34);
+  messageDesc(file_raftchat_admin_v1_admin, 37);
 
 /**
  * @generated from message raftchat.admin.v1.GetSettingsResponse
@@ -1104,7 +1251,7 @@ export type GetSettingsResponse = Message<"raftchat.admin.v1.GetSettingsResponse
  * Use `create(GetSettingsResponseSchema)` to create a new message.
  */
 export const GetSettingsResponseSchema: GenMessage<GetSettingsResponse> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_admin, 35);
+  messageDesc(file_raftchat_admin_v1_admin, 38);
 
 /**
  * UpdateSettingsRequest has new values for the fields of raftchat.v1.Settings.
@@ -1213,7 +1360,7 @@ export type UpdateSettingsRequest = Message<"raftchat.admin.v1.UpdateSettingsReq
  * Use `create(UpdateSettingsRequestSchema)` to create a new message.
  */
 export const UpdateSettingsRequestSchema: GenMessage<UpdateSettingsRequest> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_admin, 36);
+  messageDesc(file_raftchat_admin_v1_admin, 39);
 
 /**
  * @generated from message raftchat.admin.v1.UpdateSettingsResponse
@@ -1239,7 +1386,7 @@ export type UpdateSettingsResponse = Message<"raftchat.admin.v1.UpdateSettingsRe
  * Use `create(UpdateSettingsResponseSchema)` to create a new message.
  */
 export const UpdateSettingsResponseSchema: GenMessage<UpdateSettingsResponse> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_admin, 37);
+  messageDesc(file_raftchat_admin_v1_admin, 40);
 
 /**
  * @generated from message raftchat.admin.v1.ListSinksRequest
@@ -1252,7 +1399,7 @@ export type ListSinksRequest = Message<"raftchat.admin.v1.ListSinksRequest"> & {
  * Use `create(ListSinksRequestSchema)` to create a new message.
  */
 export const ListSinksRequestSchema: GenMessage<ListSinksRequest> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_admin, 38);
+  messageDesc(file_raftchat_admin_v1_admin, 41);
 
 /**
  * @generated from message raftchat.admin.v1.ListSinksResponse
@@ -1271,7 +1418,7 @@ export type ListSinksResponse = Message<"raftchat.admin.v1.ListSinksResponse"> &
  * Use `create(ListSinksResponseSchema)` to create a new message.
  */
 export const ListSinksResponseSchema: GenMessage<ListSinksResponse> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_admin, 39);
+  messageDesc(file_raftchat_admin_v1_admin, 42);
 
 /**
  * AdminService manages the accounts, rooms, reports and settings of a cluster.
@@ -1565,6 +1712,20 @@ export const AdminService: GenService<{
     methodKind: "unary";
     input: typeof DeleteRoomRequestSchema;
     output: typeof DeleteRoomResponseSchema;
+  },
+  /**
+   * PreviewChange says what a request would do now, and changes nothing; see
+   * raftchat.v1.RoomService.PreviewChange. A user of the application who has no
+   * account yet gets one, as with SetRole.
+   *
+   * Reasons: those of the request.
+   *
+   * @generated from rpc raftchat.admin.v1.AdminService.PreviewChange
+   */
+  previewChange: {
+    methodKind: "unary";
+    input: typeof PreviewChangeRequestSchema;
+    output: typeof PreviewChangeResponseSchema;
   },
   /**
    * DeleteMessages deletes messages of any room or thread for everybody. Copies
