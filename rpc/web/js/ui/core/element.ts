@@ -27,10 +27,14 @@ export interface Place {
  */
 export class ChatElement extends LitElement {
   #unsubscribe?: () => void;
+  #host!: PublicElement;
 
-  /** The public element that contains this element. */
+  /**
+   * The public element that contains this element. It stays the same after the
+   * element has left the page, when a timer may still draw it.
+   */
   get host(): PublicElement {
-    return hostOf(this);
+    return this.#host;
   }
 
   /** Whether the element starts the session when it enters the page. */
@@ -43,6 +47,7 @@ export class ChatElement extends LitElement {
   }
 
   connectedCallback() {
+    this.#host = hostOf(this);
     super.connectedCallback();
     adopt(this.renderRoot, ...(this.constructor as typeof ChatElement).elementStyles);
     this.#unsubscribe = session.observe(() => this.sessionChanged());
@@ -194,8 +199,11 @@ export function navigate(from: Element, place: Place) {
   from.dispatchEvent(new CustomEvent("navigate", { detail: place, bubbles: true }));
 }
 
-/** hostOf returns the public element that contains a node. */
-export const hostOf = (e: Node) => (e.getRootNode() as ShadowRoot).host as PublicElement;
+/**
+ * hostOf returns the public element that contains a node. For a node that has
+ * left the page, the result may be undefined.
+ */
+export const hostOf = (e: Node) => (e.getRootNode() as ShadowRoot | ChatElement).host as PublicElement;
 
 /**
  * frameOf returns the outermost element in the shadow root of an element. In an
