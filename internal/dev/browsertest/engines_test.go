@@ -28,12 +28,6 @@ import (
 // reports its result, so that the test needs no driver for each browser.
 const engineFlow = `
 import { configure, session } from "/chat/ui.js";
-const until = async (what, find) => {
-  for (const end = Date.now() + 40_000; Date.now() < end; await new Promise((resolve) => setTimeout(resolve, 50)))
-    if (find()) return find();
-  throw new Error("not seen: " + what);
-};
-const see = (selector, text) => until(selector + " " + (text ?? ""), () => $find(selector, text));
 async function flow() {
   configure({ token: %q });
   (await see("[part=launcher]:has([part=badge])")).click();
@@ -55,10 +49,7 @@ await fetch(%q, { method: "POST", body: await flow().catch(String) });`
 // fingerprinting, so its canvas returns random pixels.
 func TestEngines(t *testing.T) {
 	waits.enter(t)
-	profile := t.TempDir()
-	const preferences = `user_pref("privacy.resistFingerprinting", true); user_pref("network.proxy.type", 0);`
-	assert.NoError(t, os.WriteFile(filepath.Join(profile, "user.js"), []byte(preferences), 0o600))
-	firefox := engine{[]string{"firefox-esr", "--headless", "--profile", profile}, "firefox-esr"}
+	firefox := newFirefox(t, `user_pref("privacy.resistFingerprinting", true);`)
 
 	for name, c := range map[string]struct {
 		engine
@@ -73,19 +64,24 @@ func TestEngines(t *testing.T) {
 			room := s.newKeyRoom("Help", ann)
 			room.post(client.Draft{Text: `Half is \( \frac{1}{2} \).`})
 
-			results := make(chan string, 1)
-			resultPath := "/result-" + randomName()
-			s.mux.HandleFunc(resultPath, func(_ http.ResponseWriter, r *http.Request) {
-				results <- string(must.Get(io.ReadAll(r.Body)))
-			})
+			resultPath, results := s.serveResult()
 			photo := s.serve("image/png", "", string(noisePNG(t, 400, 300)))
-			script := s.serve("text/javascript", "", queryScript+fmt.Sprintf(engineFlow, ann.token, photo, resultPath))
+			script := s.serve("text/javascript", "", queryScript+flowScript+fmt.Sprintf(engineFlow, ann.token, photo, resultPath))
 			page := s.serve("text/html", strictPolicy,
 				fmt.Sprintf(`<!doctype html><html lang="en"><script type="module" src=%q></script><chat-popup room-key=%q>`, script, room.Key))
 
 			assert.Equal(t, c.want, c.visit(t, s.url+page, results))
 		})
 	}
+}
+
+// TestEngines_ForbiddenStorage is TestForbiddenStorage in a Firefox that blocks
+// all cookies. Unlike Chromium, it also refuses a BroadcastChannel.
+func TestEngines_ForbiddenStorage(t *testing.T) {
+	waits.enter(t)
+	firefox := newFirefox(t, `user_pref("network.cookie.cookieBehavior", 2);`)
+	address, results := serveStorageFlow(t)
+	assert.Equal(t, "done", firefox.visit(t, address, results))
 }
 
 // shopFlow presses the buttons of the shop. It runs again in each page.
@@ -125,6 +121,15 @@ func TestEngines_ShopLogin(t *testing.T) {
 type engine struct {
 	command  []string
 	packages string // of Debian
+}
+
+// newFirefox returns Firefox with a new profile. preferences are lines of user.js.
+func newFirefox(t *testing.T, preferences string) engine {
+	t.Helper()
+	profile := t.TempDir()
+	preferences += `user_pref("network.proxy.type", 0);`
+	assert.NoError(t, os.WriteFile(filepath.Join(profile, "user.js"), []byte(preferences), 0o600))
+	return engine{[]string{"firefox-esr", "--headless", "--profile", profile}, "firefox-esr"}
 }
 
 func findWebKit() engine {

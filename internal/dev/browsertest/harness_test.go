@@ -57,6 +57,7 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -69,6 +70,7 @@ import (
 	"github.com/chromedp/cdproto/target"
 	"github.com/chromedp/chromedp"
 
+	"example.com/chat/internal/dev/must"
 	"example.com/chat/internal/dev/testproc"
 )
 
@@ -109,6 +111,32 @@ func runTests(m *testing.M) (code int, err error) {
 		return m.Run(), nil
 	}
 
+	var stop context.CancelFunc
+	if browser, stop, err = startBrowser(path); err != nil {
+		return 1, err
+	}
+	defer stop()
+
+	if tempDir, err = os.MkdirTemp("", "browsertest"); err != nil {
+		return 1, err
+	}
+	defer os.RemoveAll(tempDir)
+
+	// A test that waits for its lane counts as running, so only the lanes may
+	// limit the number of tests.
+	if err := flag.Set("test.parallel", "1000"); err != nil {
+		return 1, err
+	}
+	code = m.Run()
+
+	if sharedHost.host != nil {
+		err = sharedHost.stop()
+	}
+	return code, errors.Join(err, clients.err, faults.err)
+}
+
+// startBrowser starts the Chromium at path.
+func startBrowser(path string, further ...chromedp.ExecAllocatorOption) (_ context.Context, stop context.CancelFunc, _ error) {
 	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(path), chromedp.DisableGPU,
 		// Without a screen, Chromium would report that there is no mouse.
 		chromedp.Flag("blink-settings", "primaryHoverType=2,primaryPointerType=4,availableHoverTypes=2,availablePointerTypes=4"),
@@ -127,30 +155,17 @@ func runTests(m *testing.M) (code int, err error) {
 		options = append(options, chromedp.NoSandbox)
 	}
 
-	ctx, cancel := chromedp.NewExecAllocator(context.Background(), options...)
-	defer cancel()
-	browser, cancel = chromedp.NewContext(ctx)
-	defer cancel()
-	if err := chromedp.Do(browser); err != nil { // starts the browser
-		return 1, fmt.Errorf("start %s: %w", path, err)
+	allocator, stopAllocator := chromedp.NewExecAllocator(context.Background(), append(options, further...)...)
+	ctx, cancel := chromedp.NewContext(allocator)
+	stop = func() {
+		cancel()
+		stopAllocator()
 	}
-
-	if tempDir, err = os.MkdirTemp("", "browsertest"); err != nil {
-		return 1, err
+	if err := chromedp.Do(ctx); err != nil { // starts the browser
+		stop()
+		return nil, nil, fmt.Errorf("start %s: %w", path, err)
 	}
-	defer os.RemoveAll(tempDir)
-
-	// A test that waits for its lane counts as running, so only the lanes may
-	// limit the number of tests.
-	if err := flag.Set("test.parallel", "1000"); err != nil {
-		return 1, err
-	}
-	code = m.Run()
-
-	if sharedHost.host != nil {
-		err = sharedHost.stop()
-	}
-	return code, errors.Join(err, clients.err, faults.err)
+	return ctx, stop, nil
 }
 
 // profile is a browser profile. Its tabs share storage, locks and connections
@@ -188,6 +203,25 @@ func defaultProfile(t *testing.T) profile {
 	defaultProfileInUse.Lock()
 	t.Cleanup(defaultProfileInUse.Unlock)
 	return profile{browser}
+}
+
+// forbiddingProfile returns a profile whose user forbids sites to save data. The
+// DevTools protocol cannot change that setting, so it needs a browser of its own.
+func forbiddingProfile(t *testing.T) profile {
+	t.Helper()
+	needBrowser(t)
+
+	// The processes of the browser may still write when the test ends, which
+	// would fail the removal of t.TempDir.
+	dir := must.Get(os.MkdirTemp(tempDir, "profile"))
+	const preferences = `{"profile": {"default_content_setting_values": {"cookies": 2}}}`
+	must.Do(os.Mkdir(filepath.Join(dir, "Default"), 0o700))
+	must.Do(os.WriteFile(filepath.Join(dir, "Default", "Preferences"), []byte(preferences), 0o600))
+
+	ctx, stop, err := startBrowser(must.Get(exec.LookPath("chromium")), chromedp.UserDataDir(dir))
+	assert.NoError(t, err)
+	t.Cleanup(stop)
+	return profile{ctx}
 }
 
 func needBrowser(t *testing.T) {

@@ -159,8 +159,8 @@ func TestLogin_Sessions(t *testing.T) {
 	tab.expect(`$("textarea").value + JSON.stringify(localStorage).includes("secret")`, "false")
 }
 
-// TestLogin_Guest: the page starts while no node answers, and the browser
-// forbids the storage. A guest can chat nevertheless.
+// TestLogin_Guest: the page starts while no node answers. A guest can chat
+// nevertheless.
 func TestLogin_Guest(t *testing.T) {
 	waits.enter(t)
 	s := startSite(t)
@@ -168,11 +168,7 @@ func TestLogin_Guest(t *testing.T) {
 		&adminpb.UpdateSettingsRequest{GuestsAllowed: new(true), RegistrationClosed: new(true)})
 	assert.NoError(t, err)
 
-	tab := s.open(appTag, pageOptions{
-		phone: true,
-		script: `setOffline(true);
-	  Object.defineProperty(globalThis, "localStorage", { get() { throw new DOMException("no", "SecurityError"); } });`,
-	})
+	tab := s.open(appTag, pageOptions{phone: true, script: `setOffline(true)`})
 	tab.sees("chat-app", "Cannot connect to the chat. Still trying")
 
 	setOffline(t, tab, false)
@@ -182,7 +178,6 @@ func TestLogin_Guest(t *testing.T) {
 	tab.sees(".account", "Gil")
 	tab.sees("chat-rooms", "wait for an invitation")
 
-	tab.setHidden(false) // which reads the login again
 	tab.write("chat-rooms input", "party")
 	tab.sees("chat-finder", "exact name of a room")
 	tab.misses("chat-finder", "Create room")

@@ -271,10 +271,6 @@ func TestPopup_Desktop(t *testing.T) {
 	tab.misses(".window", "")
 	tab.reload()
 	tab.sees("[part=launcher][aria-expanded=false]", "")
-
-	tab.run(`Object.defineProperty(globalThis, "sessionStorage", { get() { throw new Error("forbidden") } })`)
-	tab.click("[part=launcher]", "")
-	tab.sees(".entry", "Help")
 }
 
 // tap waits until an element with a text is visible and not covered, and taps

@@ -78,9 +78,10 @@ export class SharedSignals {
 
   /**
    * combineRequests returns the request for the stream of all tabs, and keeps
-   * it current until signal aborts.
+   * it current until signal aborts. onError is called if the browser rejects a
+   * later query of the locks.
    */
-  async combineRequests(signal: AbortSignal): Promise<SignalRequest> {
+  async combineRequests(signal: AbortSignal, onError: (err: unknown) => void): Promise<SignalRequest> {
     // The stream reports a current presence only once. A tab that begins to
     // watch the same user later gets the presence from this map.
     const presences = new Map<string, Signal>();
@@ -95,11 +96,11 @@ export class SharedSignals {
       combined.update(await this.#queryFields());
       for (const [user, s] of presences) if (!combined.includes(s)) presences.delete(user);
     };
-    const updateAndRepeat = () => update().then(() => combined.deliver([...presences.values()], false));
+    const updateAndRepeat = () => update().then(() => combined.deliver([...presences.values()], false), onError);
     this.#onChange = () => {
       if (!signal.aborted) setTimeout(updateAndRepeat, changeDelay);
     };
-    const timer = setInterval(() => (signal.aborted ? clearInterval(timer) : update()), queryInterval);
+    const timer = setInterval(() => (signal.aborted ? clearInterval(timer) : update().catch(onError)), queryInterval);
 
     await update();
     return combined;

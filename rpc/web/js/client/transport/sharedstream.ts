@@ -2,7 +2,7 @@ import { create } from "@bufbuild/protobuf";
 import { anySignal } from "../base/abort.ts";
 import { isAfter, isSameCluster } from "../base/cursor.ts";
 import { steadyNow } from "../base/clock.ts";
-import { reason } from "../base/errors.ts";
+import { ChatError, reason } from "../base/errors.ts";
 import { SubscribeResponseSchema, type SubscribeResponse } from "../../gen/raftchat/v1/event_pb.ts";
 import { SharedSignals } from "./sharedsignals.ts";
 import { SignalRequest } from "../base/signals.ts";
@@ -38,14 +38,27 @@ export type Subscribe = (o: SubscriptionOptions) => AsyncGenerator<SubscribeResp
 export const canShare = () =>
   !!globalThis.navigator?.locks &&
   globalThis.origin !== "null" &&
-  !!globalThis.BroadcastChannel &&
   !!globalThis.addEventListener &&
-  "onpagehide" in globalThis;
+  "onpagehide" in globalThis &&
+  canOpenChannel();
+
+/** Firefox refuses a channel if the user has forbidden the storage. */
+function canOpenChannel(): boolean {
+  try {
+    new BroadcastChannel("chat").close();
+    return true;
+  } catch {
+    return false;
+  }
+}
 
 /**
  * subscribeShared yields the frames of a SharedStream, with the same guarantees
  * as subscribe. If the shared stream is ahead of this subscription,
  * subscribeShared reads the missing frames over a connection of its own.
+ *
+ * A browser that forbids the storage has Web Locks, but rejects each request.
+ * The subscription then continues over its own connection, too.
  */
 export async function* subscribeShared(
   stream: SharedStream,
@@ -78,9 +91,14 @@ export async function* subscribeShared(
       if (!isAfter(position, frame.cursor)) position = frame.cursor;
       stream.enterCluster(position);
     }
+    return;
+  } catch (err) {
+    if (err instanceof ChatError) throw err;
   } finally {
     stream.close();
   }
+
+  yield* subscribe({ ...o, cursor: position });
 }
 
 /**
@@ -130,7 +148,7 @@ export class SharedStream {
   #queue: Post[] = [];
   #hasPosts = false; // whether any post has arrived
 
-  /** The reason why the cluster has rejected the connection. */
+  /** The reason why the cluster has rejected the connection, or the browser a lock. */
   #error?: unknown;
 
   /** #notify is called after a change of #queue or #error. */
@@ -176,7 +194,7 @@ export class SharedStream {
 
   /**
    * next returns the next post. It returns undefined when the signal has
-   * aborted, and fails if the cluster rejects the connection.
+   * aborted, and fails if the cluster rejects the connection or the browser a lock.
    *
    * If no post arrives in time, next pings the tab with the connection. If the
    * ping gets no response, this tab takes the lock.
@@ -271,7 +289,7 @@ export class SharedStream {
     const timer = setInterval(() => this.#live || onProgress(), minTimeout);
 
     try {
-      const request = await this.#signals.combineRequests(signal);
+      const request = await this.#signals.combineRequests(signal, (err) => this.#fail(err));
       for await (const frame of this.#subscribe({ cursor: after, signal, request, onLost, onProgress })) {
         this.#lastActive = steadyNow();
         this.#live = true;
