@@ -258,7 +258,7 @@ func (p profile) openTab(t *testing.T, path string) (tab context.Context) {
 		<-ended
 	})
 
-	script := page.AddScriptToEvaluateOnNewDocumentParams{Source: networkScript + queryScript}
+	script := page.AddScriptToEvaluateOnNewDocumentParams{Source: networkScript + queryScript + patienceScript}
 	if _, err := chromedp.Call(tab, page.AddScriptToEvaluateOnNewDocument, script); err != nil {
 		t.Fatal(err)
 	}
@@ -273,6 +273,21 @@ func (p profile) openTab(t *testing.T, path string) (tab context.Context) {
 	}
 	return tab
 }
+
+// patienceScript keeps two clicks of a test from forming a double tap, whose
+// second tap the components may ignore: $aim returns no point near the previous
+// click until a person would have seen its result. See ui/core/taps.ts.
+const patienceScript = `{
+  let last;
+  addEventListener("click", (e) => e.isTrusted && e.detail && (last = e), true);
+  const aim = $aim;
+  globalThis.$aim = (e, isClick) => {
+    const [x, y] = aim(e, false);
+    const pause = performance.now() - last?.timeStamp; // negative for the clock of a [pointer]
+    const isTooSoon = pause > -10 && pause < 520 && Math.hypot(x - last.clientX, y - last.clientY) < 26;
+    return isTooSoon ? [] : aim(e, isClick);
+  };
+}`
 
 // networkScript watches and breaks the requests and the sockets of each page.
 // The emulation of the browser would not end those in progress.

@@ -5,6 +5,7 @@ import { entryFromBehind, keepInput } from "./input.ts";
 import { loadExtras } from "./extras.ts";
 import { locale, setLanguage } from "./locale.ts";
 import { session } from "./session.ts";
+import { guardTaps } from "./taps.ts";
 import { viewportStyles } from "./viewport.ts";
 
 /** Place names a room or a thread, and optionally a message in it. */
@@ -108,6 +109,7 @@ export abstract class PublicElement extends ChatElement {
   protected createRenderRoot() {
     const root = this.attachShadow({ mode: "open", delegatesFocus: true });
     keepInput(root);
+    guardTaps(root);
     root.addEventListener("play", pauseOtherPlayer, true);
     adopt(root, viewportStyles());
     return root;
