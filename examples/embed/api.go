@@ -7,6 +7,8 @@ import (
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+
+	"example.com/chat"
 )
 
 // rejection is an error that a retry cannot cure. The page shows its text.
@@ -42,7 +44,8 @@ func (s *shop) api(serve func(http.ResponseWriter, *http.Request, user) error) h
 	}
 }
 
-// orderAPI serves a request that changes the order in its path.
+// orderAPI serves a request that changes the order in its path. What the change
+// stores in the chat counts towards the user's quota.
 func (s *shop) orderAPI(change func(context.Context, *http.Request, user, *order) error) http.HandlerFunc {
 	return s.api(func(_ http.ResponseWriter, r *http.Request, u user) error {
 		// A slow client must not hold the lock of the order.
@@ -53,7 +56,7 @@ func (s *shop) orderAPI(change func(context.Context, *http.Request, user, *order
 			if !o.isPlaced() {
 				return errNoSuchOrder
 			}
-			return change(ctx, r, u, o)
+			return change(chat.OnBehalfOf(ctx, u.ID), r, u, o)
 		})
 	})
 }

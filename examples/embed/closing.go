@@ -3,12 +3,10 @@ package main
 import (
 	"context"
 	"net/http"
-
-	"example.com/chat/rpc/client"
 )
 
 // closeOrder ends an order and its open offer. Its room becomes read-only, and
-// leaves the lists of all members; see [order.room].
+// leaves the list of each member who has read it; see [order.room].
 func (s *shop) closeOrder(ctx context.Context, _ *http.Request, u user, o *order) error {
 	if u.ID != o.Seller.ID {
 		return rejection{http.StatusForbidden, "Only the seller can close an order."}
@@ -17,9 +15,15 @@ func (s *shop) closeOrder(ctx context.Context, _ *http.Request, u user, o *order
 		return nil
 	}
 
+	if _, err := s.announce(ctx, u, *o, statusLine("Closed the order")); err != nil {
+		return err
+	}
+	if err := s.settleOffer(ctx, o, "ended"); err != nil {
+		return err
+	}
+
 	o.IsClosed = true
-	o.Offer = nil
-	return s.announce(ctx, u, *o, client.Draft{Type: "status", Text: "Closed the order"})
+	return s.updateRoom(ctx, *o)
 }
 
 // reopenOrder lets the buyer or the seller continue a closed order.
@@ -28,6 +32,10 @@ func (s *shop) reopenOrder(ctx context.Context, _ *http.Request, u user, o *orde
 		return nil
 	}
 
+	if _, err := s.announce(ctx, u, *o, statusLine("Reopened the order")); err != nil {
+		return err
+	}
+
 	o.IsClosed = false
-	return s.announce(ctx, u, *o, client.Draft{Type: "status", Text: "Reopened the order"})
+	return s.updateRoom(ctx, *o)
 }

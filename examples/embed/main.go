@@ -39,12 +39,12 @@
 //     draws the cards, inbox.js and translate.js add further content, and
 //     shop.css gives the chat the colors of the shop.
 //   - offer.go, closing.go and translate.go add the shop's own features to the
-//     chat, such as "Make an offer".
+//     chat, such as "Make an offer", whose card the shop keeps up to date.
 //   - assistant.go is the assistant. help.go gives it a room with each
 //     customer, and its texts come from script.go or model.go.
 //   - mail.go sends one email for the messages that a user has not read.
-//   - users.go, orders.go, ordertable.go, site.go and api.go are the shop as it
-//     would be without chat.
+//   - users.go, orders.go, ordertable.go, price.go, site.go and api.go are the
+//     shop as it would be without chat.
 //   - tls.go creates a certificate for this example.
 //
 // host_test.go checks this setup with chattest.TestHost. Write the same test

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
@@ -11,6 +12,8 @@ import (
 
 	"github.com/alecthomas/assert/v2"
 
+	"example.com/chat"
+	"example.com/chat/rpc/adminpb"
 	"example.com/chat/rpc/chattest"
 	"example.com/chat/rpc/client"
 )
@@ -64,19 +67,23 @@ func (s testSite) history(o order) (texts []string, newest client.Message) {
 	return texts, newest
 }
 
-// TestOffer: only the seller accepts, only the open offer, and only once.
+// offer makes an offer for an order, and returns the form that accepts it.
+func (s testSite) offer(o order, euros string) (form string) {
+	s.t.Helper()
+	s.post(o.Buyer, "/orders/"+o.ID+"/offers", "euros="+euros, http.StatusOK)
+	_, card := s.history(o)
+	return url.Values{"offer": {card.Data}}.Encode()
+}
+
+// TestOffer: only the seller accepts, only the open offer, and only once. Each
+// card says what became of its offer.
 func TestOffer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newTestSite(t)
 		o, path := s.orderBook(alice)
-		makeOffer := func(euros string) (form string) {
-			s.post(alice, path+"/offers", "euros="+euros, http.StatusOK)
-			_, card := s.history(o)
-			return url.Values{"offer": {card.Data}}.Encode()
-		}
 
-		replaced := makeOffer("22")
-		open := makeOffer("20")
+		replaced := s.offer(o, "22")
+		open := s.offer(o, "19.50")
 		s.post(seller, path+"/offers", "euros=30", http.StatusForbidden)
 		s.post(alice, path+"/accept", open, http.StatusForbidden)
 		s.post(bob, path+"/accept", open, http.StatusNotFound)
@@ -86,19 +93,131 @@ func TestOffer(t *testing.T) {
 		s.post(seller, path+"/accept", open, http.StatusConflict)
 
 		texts, _ := s.history(o)
-		assert.Equal(t, []string{"Order 1 is placed: a book", "Offer: €22.00", "Offer: €20.00", "Accepted: €20.00"}, texts)
-		assert.Equal(t, "€20.00", s.orders.of(alice)[0].Total)
-		assert.Equal(t, "a book for €20.00", must(s.node.Admin().RoomByKey(t.Context(), o.key())).Topic)
+		assert.Equal(t, []string{"Offer: €22.00 (replaced)", "Offer: €19.50 (accepted)", "Accepted the offer of €19.50"}, texts[1:])
+		assert.Equal(t, "€19.50", s.orders.of(alice)[0].Total)
+		assert.Equal(t, "a book for €19.50", must(s.node.Admin().RoomByKey(t.Context(), o.key())).Topic)
 	})
 }
 
-// TestOrder_Closed: a closed order takes no message and no offer, and is
-// archived, until somebody reopens it.
+// TestOffer_EndsWithOrder: closing an order ends its open offer for good, also if
+// the seller has blocked the buyer. It leaves an accepted offer as it is.
+func TestOffer_EndsWithOrder(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newTestSite(t)
+		o, path := s.orderBook(alice)
+		s.post(seller, path+"/accept", s.offer(o, "22"), http.StatusOK)
+		ended := s.offer(o, "20")
+		assert.NoError(t, s.cluster.Client(seller.ID).Block(t.Context(), alice.ID))
+
+		s.post(seller, path+"/close", "", http.StatusOK)
+		s.post(alice, path+"/reopen", "", http.StatusOK)
+		s.post(seller, path+"/accept", ended, http.StatusConflict)
+
+		texts, _ := s.history(o)
+		assert.Equal(t, []string{"Offer: €22.00 (accepted)", "Accepted the offer of €22.00", "Offer: €20.00 (ended)"}, texts[1:4])
+	})
+}
+
+// TestOffer_DeletedCard: an order goes on without the card of its offer.
+func TestOffer_DeletedCard(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newTestSite(t)
+		o, path := s.orderBook(alice)
+		s.offer(o, "20")
+		card := s.orders.of(alice)[0].OfferCard
+		must(s.node.Admin().DeleteMessages(t.Context(), &adminpb.DeleteMessagesRequest{RoomId: card.RoomID, Seqs: []uint64{card.Seq}}))
+
+		s.post(seller, path+"/close", "", http.StatusOK)
+		assert.Zero(t, s.orders.of(alice)[0].Offer)
+	})
+}
+
+// TestOffer_RepeatedAfterFailure: the seller can repeat an acceptance that has
+// failed after the edit of the card, and the buyer gets one message.
+func TestOffer_RepeatedAfterFailure(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newTestSite(t)
+		o, path := s.orderBook(alice)
+		form := s.offer(o, "20")
+
+		err := s.orders.update(t.Context(), seller, o.ID, func(ctx context.Context, o *order) error {
+			o.Item.Photo = strings.Repeat("x", 2000) // which only EnsureRoom rejects
+			r := &http.Request{Form: must(url.ParseQuery(form))}
+			return s.acceptOffer(chat.OnBehalfOf(ctx, seller.ID), r, seller, o)
+		})
+		assert.IsError(t, err, client.ErrInvalid)
+		texts, _ := s.history(o)
+		assert.Equal(t, []string{"Offer: €20.00 (accepted)", "Accepted the offer of €20.00"}, texts[1:])
+
+		edited := offer{Order: o.ID, Number: 1, Price: "€20.00", Outcome: "accepted"}
+		s.post(seller, path+"/accept", url.Values{"offer": {edited.card().Data}}.Encode(), http.StatusOK)
+		again, _ := s.history(o)
+		assert.Equal(t, texts, again)
+		assert.Equal(t, "€20.00", s.orders.of(alice)[0].Total)
+	})
+}
+
+// TestOrder_ClosedWithAnswer: a closed order leaves the seller's list at once. It
+// stays in the buyer's list and badge until the buyer has read the answer.
+func TestOrder_ClosedWithAnswer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx := t.Context()
+		s := newTestSite(t)
+		o, path := s.orderBook(bob)
+		buyer := s.cluster.Client(bob.ID)
+		sam := s.cluster.Client(seller.ID)
+		must(buyer.Send(ctx, client.ToKey(o.key()), client.Draft{Text: "Is it in stock?"}))
+		must(sam.Send(ctx, client.ToKey(o.key()), client.Draft{Text: "It is sold out."}))
+
+		s.post(seller, path+"/close", "", http.StatusOK)
+		assert.True(t, must(sam.RoomByKey(ctx, o.key())).Archived)
+		room := must(buyer.RoomByKey(ctx, o.key()))
+		assert.False(t, room.Archived)
+		assert.Equal(t, 2, room.Unread)
+		assert.NotZero(t, must(buyer.UnreadCount(ctx)))
+
+		assert.NoError(t, buyer.MarkRead(ctx, room.ID, room.LastSeq))
+		assert.True(t, must(buyer.RoomByKey(ctx, o.key())).Archived)
+		assert.Zero(t, must(buyer.UnreadCount(ctx)))
+	})
+}
+
+// TestOrder_SilentBuyer: after closing and reopening an order, the seller still
+// sees a buyer who has never written, with presence and read marker.
+func TestOrder_SilentBuyer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx := t.Context()
+		s := newTestSite(t)
+		o, path := s.orderBook(bob)
+		buyer := s.cluster.Client(bob.ID)
+		sam := s.cluster.Client(seller.ID)
+		must(buyer.Subscribe(ctx, client.SubscribeOptions{}))
+
+		s.post(seller, path+"/close", "", http.StatusOK)
+		s.post(seller, path+"/reopen", "", http.StatusOK)
+		room := must(sam.RoomByKey(ctx, o.key()))
+		assert.NoError(t, buyer.MarkRead(ctx, room.ID, room.LastSeq))
+		synctest.Wait()
+
+		assert.Equal(t, []string{bob.ID}, room.OtherMembers)
+		assert.Equal(t, client.Online, must(sam.Presences(ctx, bob.ID))[bob.ID].State)
+		markers := map[string]uint64{}
+		for m, err := range sam.Members(ctx, room.ID) {
+			assert.NoError(t, err)
+			markers[m.Name] = m.ReadSeq
+		}
+		assert.Equal(t, room.LastSeq, markers[bob.ID])
+	})
+}
+
+// TestOrder_Closed: a closed order takes no message and no offer, and stays
+// in the seller's archive until somebody reopens it.
 func TestOrder_Closed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newTestSite(t)
 		o, path := s.orderBook(alice)
 		buyer := s.cluster.Client(alice.ID)
+		sam := s.cluster.Client(seller.ID)
 		to := client.ToKey(o.key())
 
 		s.post(alice, path+"/close", "", http.StatusForbidden)
@@ -108,10 +227,10 @@ func TestOrder_Closed(t *testing.T) {
 			s.post(alice, path+"/offers", "euros=20", http.StatusConflict)
 			_, err := buyer.Send(t.Context(), to, client.Draft{Text: "no"})
 			assert.IsError(t, err, client.ErrNotAllowed)
-			assert.True(t, must(buyer.RoomByKey(t.Context(), o.key())).Archived)
+			assert.True(t, must(sam.RoomByKey(t.Context(), o.key())).Archived)
 
 			s.post(alice, path+"/reopen", "", http.StatusOK)
-			assert.False(t, must(buyer.RoomByKey(t.Context(), o.key())).Archived)
+			assert.False(t, must(sam.RoomByKey(t.Context(), o.key())).Archived)
 		}
 
 		must(buyer.Send(t.Context(), to, client.Draft{Text: "yes"}))

@@ -14,6 +14,7 @@ import (
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"example.com/chat"
+	"example.com/chat/rpc/client"
 	"example.com/chat/rpc/jwtauth"
 )
 
@@ -51,11 +52,12 @@ type order struct {
 	Offer    *offer `json:"offer,omitempty"` // which waits for the seller
 	IsClosed bool   `json:"isClosed"`
 
-	Buyer     user      `json:"-"`
-	Seller    user      `json:"-"`
-	Offers    int       `json:"-"` // so far
-	Version   int       `json:"-"` // counts the changes, of which the first places the order
-	Attempted time.Time `json:"-"` // the first attempt of the next change
+	Buyer     user           `json:"-"`
+	Seller    user           `json:"-"`
+	Offers    int            `json:"-"` // so far
+	OfferCard client.Receipt `json:"-"` // locates the card of Offer
+	Version   int            `json:"-"` // counts the changes, of which the first places the order
+	Attempted time.Time      `json:"-"` // the first attempt of the next change
 }
 
 func (o order) isPlaced() bool { return o.Version > 0 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 
-	"example.com/chat"
 	"example.com/chat/rpc/admin"
 	"example.com/chat/rpc/client"
 )
@@ -48,14 +47,19 @@ func (o order) operationID(step string) string {
 	return client.DeriveOperationID(o.Attempted, fmt.Sprintln(o.ID, o.Version, step))
 }
 
-// announce posts a user's change of an order, and makes the room match the
-// order. The message comes first, because it would reopen an archived room.
-func (s *shop) announce(ctx context.Context, u user, o order, news client.Draft) error {
-	ctx = chat.OnBehalfOf(ctx, u.ID)
+// statusLine returns a message that says what a user has done with an order.
+func statusLine(text string) client.Draft { return client.Draft{Type: "status", Text: text} }
+
+// announce posts a user's change of an order.
+func (s *shop) announce(ctx context.Context, u user, o order, news client.Draft) (client.Receipt, error) {
 	news.OperationID = o.operationID(u.ID + news.Text + news.Data)
-	if _, err := s.node.Admin().PostAs(ctx, u.ID, client.ToKey(o.key()), news); err != nil {
-		return err
-	}
+	return s.node.Admin().PostAs(ctx, u.ID, client.ToKey(o.key()), news)
+}
+
+// updateRoom makes the room match an order. It is the last step of a change,
+// because a later message would reopen an archived room. The buttons of the page
+// follow the room's data, so a user can repeat a change that has failed earlier.
+func (s *shop) updateRoom(ctx context.Context, o order) error {
 	_, err := s.node.Admin().EnsureRoom(ctx, o.room())
 	return err
 }

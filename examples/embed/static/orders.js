@@ -1,5 +1,5 @@
 import { registerCard, session } from "/chat/ui.js";
-import { chats, cloneTemplate, isSeller, onPress, orderOf, post } from "./page.js";
+import { blocksBuyer, chats, cloneTemplate, isSeller, onPress, orderOf, post } from "./page.js";
 
 registerCard("order", ({ id, number, item }) => {
   const card = cloneTemplate("#order-card");
@@ -9,17 +9,21 @@ registerCard("order", ({ id, number, item }) => {
   return card;
 });
 
-// The seller accepts an offer with a button in its card.
+const outcomes = { accepted: "Accepted", replaced: "Replaced by a newer offer", ended: "Ended with the order" };
+
+// When the shop edits the card of an offer, the chat calls this renderer again.
 registerCard("offer", (offer, message, { signal }) => {
   const card = cloneTemplate("#offer-card");
-  card.querySelector("b").textContent = message.text;
+  card.classList.add(offer.outcome ?? "open");
+  card.querySelector("b").textContent = `Offer: ${offer.price}`;
+  card.querySelector("span").textContent = outcomes[offer.outcome] ?? (isSeller ? "Waiting for you" : "Waiting for the seller");
 
-  // The data of the room says which offer is open. The server checks that again.
+  // The seller accepts with a button. The data of the room says which offer is
+  // open, and the server checks that again.
   const button = card.querySelector("button");
   const update = () => {
-    const order = orderOf(session.mirror?.get(message.roomId)?.room);
-    card.querySelector("span").textContent = order ? `for order ${order.number}` : "";
-    button.hidden = !isSeller || JSON.stringify(order?.offer) !== JSON.stringify(offer);
+    const open = orderOf(session.mirror?.get(message.roomId)?.room)?.offer;
+    button.hidden = !isSeller || open?.number !== offer.number || open.price !== offer.price;
   };
   signal.addEventListener("abort", session.subscribe(update));
   update();
@@ -30,16 +34,20 @@ registerCard("offer", (offer, message, { signal }) => {
 
 registerCard("status", (_, { text }) => Object.assign(document.createElement("i"), { textContent: text }));
 
-// A closed order has a notice in place of its message field.
-function closedNotice(room) {
+// A closed order has a notice in place of its message field. The field and the
+// buttons above it also vanish if the seller blocks the buyer.
+function readOnlyNotice(room) {
   const order = orderOf(room);
-  if (!order?.isClosed) return;
-
-  const notice = cloneTemplate("#closed-notice");
-  onPress(notice.querySelector("button"), () => post(`/orders/${order.id}/reopen`));
-  return notice;
+  if (order?.isClosed) return notice("#closed-notice", `/orders/${order.id}/reopen`);
+  if (order && blocksBuyer(room)) return notice("#blocked-notice", `/orders/${order.id}/close`);
 }
-for (const chat of chats) chat.readOnlyNotice = closedNotice;
+for (const chat of chats) chat.readOnlyNotice = readOnlyNotice;
+
+function notice(template, path) {
+  const box = cloneTemplate(template);
+  onPress(box.querySelector("button"), () => post(path));
+  return box;
+}
 
 // The page of an order follows its total.
 const pageOrder = document.querySelector("[data-order]")?.dataset.order;
@@ -64,6 +72,10 @@ if (closeButton) {
 const dialog = document.querySelector("#offer");
 document.querySelector("#make-offer")?.addEventListener("click", () => dialog.showModal());
 document.querySelector("#cancel-offer")?.addEventListener("click", () => dialog.close());
+dialog?.addEventListener("close", () => {
+  dialog.querySelector("form").reset();
+  dialog.querySelector(".error").textContent = "";
+});
 dialog?.addEventListener("submit", async (e) => {
   e.preventDefault();
   const form = e.target;

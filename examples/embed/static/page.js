@@ -1,3 +1,5 @@
+import { session } from "/chat/ui.js";
+
 /** The elements of this page that show messages. */
 export const chats = document.querySelectorAll("chat-room, chat-app, chat-popup");
 
@@ -5,6 +7,9 @@ export const isSeller = document.documentElement.hasAttribute("data-seller");
 
 /** orderOf returns the order in the data of a room. A room for help has none. */
 export const orderOf = (room) => (room?.data ? JSON.parse(room.data) : undefined);
+
+/** blocksBuyer reports whether the seller has blocked a buyer, whose offers are then hidden. */
+export const blocksBuyer = (room) => isSeller && room.otherMembers.some((user) => session.mirror.blocked.includes(user));
 
 export const cloneTemplate = (selector) => document.querySelector(selector).content.firstElementChild.cloneNode(true);
 

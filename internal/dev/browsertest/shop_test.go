@@ -121,17 +121,21 @@ func TestShop(t *testing.T) {
 	sam.sees("[part~=message] strong", "gift")
 
 	alice.click("[slot=composer]", "Make an offer")
-	alice.fill("#offer input", "20")
-	sam.sees(".card", "Offer: €20.00")
+	alice.fill("#offer input", "18.00")
+	sam.sees(".card", "Offer: €18.00")
+	alice.click("[slot=composer]", "Make an offer")
+	alice.fill("#offer input", "19,50")
+	sam.sees(".card.replaced", "Offer: €18.00")
+	sam.misses(".card.replaced button", "")
 
-	alice.sees(".card", "Offer: €20.00")
+	alice.sees(".card", "Waiting for the seller")
 	alice.misses(".card button", "")
 
-	sam.sees(".card button", "Accept the offer")
+	sam.sees(".card.open button", "Accept the offer")
 	sam.screenshot("shop-seller")
 	sam.click(".card button", "Accept the offer")
-	alice.sees(".card", "Accepted: €20.00")
-	alice.sees("#total", "€20.00")
+	alice.sees(".card.accepted", "Offer: €19.50")
+	alice.sees("#total", "€19.50")
 	sam.misses(".card button", "")
 	alice.checkPart("bubbles", "chat-room")
 	alice.screenshot("shop-buyer")
@@ -175,6 +179,7 @@ func TestShop(t *testing.T) {
 
 // TestShop_Inbox: the seller filters a labeled inbox, translates a question,
 // answers with a saved reply, and closes the order, which the buyer reopens.
+// Then the seller blocks another buyer, and closes that order.
 func TestShop_Inbox(t *testing.T) {
 	waits.enter(t)
 	s := startShop(t, t.TempDir())
@@ -200,29 +205,56 @@ func TestShop_Inbox(t *testing.T) {
 	sam.openMenu("Wann kommt", "Translate")
 	sam.sees(".translation", "When will my parcel arrive?")
 	sam.sees(".translation", "phrase book")
+	sam.write("[part=input]", "Hello!")
 	sam.click("[slot=composer]", "Reply: shipping")
 	sam.typeText(" It takes two days.")
 	sam.checkPart("inbox", "main")
 	sam.screenshot("shop-inbox")
 	sam.press("Enter")
-	alice.sees("[part~=message]", "It leaves our shop today. It takes two days.")
+	alice.sees("[part~=message]", "Hello! Thank you for your order! It leaves our shop today. It takes two days.")
 
 	sam.click("[slot=composer]", "Close order")
 	sam.showsAdditions("room-label", "Offer is waiting")
 	for _, a := range []person{sam, alice} {
-		a.sees(".closed", "This order is closed.")
+		a.sees(".order-notice", "This order is closed.")
 		a.misses("[part=input]", "")
 	}
 	alice.reload()
-	alice.sees(".closed", "This order is closed.")
+	alice.sees(".order-notice", "This order is closed.")
 	alice.checkPart("closed order", "chat-room")
 	alice.screenshot("shop-closed")
-	alice.click(".closed button", "Reopen")
+	alice.click(".order-notice button", "Reopen")
 	alice.sees("[part=input]", "")
 	sam.showsAdditions("room-label", "Open,Offer is waiting")
 
+	// A block hides the buyer's offer, but not the way to close the order.
+	bob.fill("[part=input]", "Take it or leave it")
+	bob.hasOnce("Take it or leave it")
+	bob.click("a.brand", "")
+	bob.sees("h1", "For reading and writing")
+	sam.click("[part~=room-entry]", "Bob")
+	sam.openMenu("Take it or leave it", "Block")
+	sam.click("dialog button", "Block")
+	sam.sees(".label", "Buyer is blocked")
+	sam.misses(".label", "Offer is waiting")
+	sam.click(".filters button", "With an offer")
+	sam.misses(".label", "")
+	sam.click(".filters button", "All")
+	sam.click(".order-notice button", "Close order")
+	sam.showsAdditions("room-label", "Open")
+
+	// The closed order stays in the buyer's list and badge until he has read it.
+	bob.sees("header >>> [part=badge]", "1")
+	bob.click("header a", "Messages")
+	bob.click("[part~=room-entry]", "Closed the order")
+	bob.sees(".card.ended", "Offer: €8.00")
+	bob.waitFor(`$("header chat-unread").count === 0`)
+	bob.click(".card a", "Order 1")
+	bob.click(".order-notice button", "Reopen")
+	bob.click("[slot=composer]", "Make an offer")
+
 	// After a logout in another tab, an offer fails visibly and keeps its price.
-	bob.run(`await fetch("/logout", { method: "POST" }); $("#offer").showModal()`)
+	bob.run(`await fetch("/logout", { method: "POST" })`)
 	bob.fill("#offer input", "9")
 	bob.sees("#offer [role=alert]", "Log in again")
 
