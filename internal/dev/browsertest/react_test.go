@@ -5,12 +5,14 @@ import (
 	"net/http"
 	"net/url"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/alecthomas/assert/v2"
 
+	"example.com/chat/internal/dev/testproc"
 	"example.com/chat/rpc/client"
 )
 
@@ -65,6 +67,36 @@ func checkReactExample(t *testing.T, dir string) {
 	alice.run(`await fetch("/orders", { method: "POST", body: new URLSearchParams({ item: "a pen" }) })`)
 	sam.waitFor(`$("chat-unread").count === 1`)
 	sam.sees("h1 >>> [part=badge]", "1")
+
+	// Vite forwards all that the page of an order needs.
+	alice.navigate(startVite(t, dir, s.url))
+	alice.click("[part~=room-entry]", "Order 1")
+	alice.click("chat-app a", "Order 1: a book")
+	alice.openMenu("The parcel is damaged", "Translate")
+	alice.sees("dialog", "This demo has only a phrase book")
+	alice.press("Escape")
+	alice.click("button", "Log out")
+	alice.sees("h1", "Messages")
+	alice.expect(`fetch("/chat/events").then((response) => response.status)`, "401")
+}
+
+// startVite serves the built example with the proxy of its vite.config.js, and
+// returns its URL.
+func startVite(t *testing.T, dir, shopURL string) (address string) {
+	t.Helper()
+	const script = `import { preview } from "vite";
+	  const server = await preview({ logLevel: "silent", preview: { port: 0 } });
+	  console.log(server.resolvedUrls.local[0]);`
+	cmd := exec.CommandContext(t.Context(), "node", "--input-type=module", "--eval", script)
+	cmd.Dir = dir
+	cmd.Env = append(os.Environ(), "SHOP="+shopURL)
+	out, err := cmd.StdoutPipe()
+	assert.NoError(t, err)
+	testproc.Start(t, cmd)
+
+	_, err = fmt.Fscanln(out, &address)
+	assert.NoError(t, err)
+	return address
 }
 
 // checkReactFeatures renders testdata/react in Node.js, and continues with this
