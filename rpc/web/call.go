@@ -8,7 +8,8 @@ import (
 	"net/http"
 	"strings"
 
-	"connectrpc.com/connect"
+	"connectrpc.com/connect/v2"
+	"connectrpc.com/connect/v2/connecthttp"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/metadata"
@@ -22,43 +23,83 @@ import (
 // minCompressedSize is the size in bytes from which messages are compressed.
 const minCompressedSize = 1 << 10
 
-func newHandlerOptions(turns codingQueue, maxSize int, fromJSON func([]byte, proto.Message) error) connect.HandlerOption {
+func newHandlerOptions(turns codingQueue, maxSize int, fromJSON func([]byte, proto.Message) error) []connecthttp.Option {
 	json := newJSONCodec("json", turns)
 	jsonUTF8 := newJSONCodec("json; charset=utf-8", turns)
 	json.unmarshal = fromJSON
 	jsonUTF8.unmarshal = fromJSON
 
-	return connect.WithHandlerOptions(
-		connect.WithCodec(newProtoCodec(turns)),
-		connect.WithCodec(json),
-		connect.WithCodec(jsonUTF8),
-		turns.withGzip(),
-		connect.WithReadMaxBytes(maxSize),
-		connect.WithCompressMinBytes(minCompressedSize),
-	)
+	return []connecthttp.Option{
+		connecthttp.WithCodecs(newProtoCodec(turns), json, jsonUTF8),
+		connecthttp.WithCompressors(queuedGzip{fastGzip, turns}),
+		connecthttp.WithReadMaxBytes(maxSize),
+		connecthttp.WithCompressMinBytes(minCompressedSize),
+	}
 }
 
+// connectCall is a call whose only request has arrived.
+type connectCall struct {
+	*connect.CallInfo
+	request message
+	stream  connect.ServerStream
+}
+
+func (c *connectCall) newContext(ctx context.Context, t *transportStream) context.Context {
+	return newCallContext(ctx, maps.Collect(c.RequestHeader().All()), c.PeerAddr, t)
+}
+
+// methodHandler returns the HTTP handler of a method with one request.
+func (s *serviceMux) methodHandler(
+	path string, kind connect.StreamType, serve func(context.Context, *connectCall) error,
+) http.Handler {
+	receive := func(ctx context.Context, _ connect.Spec, stream connect.ServerStream) error {
+		info, _ := connect.CallInfoForServerContext(ctx) // a handler always has one
+		c := &connectCall{CallInfo: info, stream: stream}
+		if err := stream.Receive(&c.request); err != nil {
+			return err
+		}
+		return serve(ctx, c)
+	}
+	server := connect.NewServer()
+	server.Register(connect.Method{Spec: connect.Spec{Procedure: path, StreamType: kind}, Handler: receive})
+
+	options := s.handlerOptions
+	if isImport(path) {
+		options = newHandlerOptions(s.turns, maxImportSize, protojson.Unmarshal)
+	}
+	handlers := handlerMap{}
+	connecthttp.Mount(handlers, server, options...)
+	return handlers[path]
+}
+
+// handlerMap collects the handlers of connecthttp.Mount by their paths, so that
+// serviceMux can wrap them in its own checks.
+type handlerMap map[string]http.Handler
+
+func (m handlerMap) Handle(path string, h http.Handler) { m[path] = h }
+
 func (s *serviceMux) unaryHandler(path string, m grpc.MethodDesc, service any) http.Handler {
-	call := func(ctx context.Context, req *connect.Request[message]) (*connect.Response[message], error) {
-		t := &transportStream{method: path, header: http.Header{}, trailer: http.Header{}}
-		ctx = newCallContext(ctx, req.Header(), req.Peer().Addr, t)
-		decode := func(to any) error { return req.Msg.decode(ctx, to) }
+	return s.methodHandler(path, connect.StreamTypeUnary, func(ctx context.Context, c *connectCall) error {
+		header, trailer := http.Header{}, http.Header{}
+		ctx = c.newContext(ctx, &transportStream{method: path, header: header, trailer: trailer})
+		decode := func(to any) error { return c.request.decode(ctx, to) }
 		out, err := m.Handler(service, ctx, decode, s.options.UnaryInterceptor)
 		connectionFromContext(ctx).extendWriteDeadline()
-		if err != nil {
-			return nil, convertError(err, t.header, t.trailer)
+
+		// An error has only one set of metadata: the header in the Connect
+		// protocol, and the trailer in gRPC.
+		switch {
+		case err == nil:
+			copyMetadata(c.ResponseHeader(), header)
+			copyMetadata(c.ResponseTrailer(), trailer)
+			return c.stream.Send(out)
+		case c.Protocol == connect.ProtocolNameConnect:
+			copyMetadata(c.ResponseHeader(), header, trailer)
+		default:
+			copyMetadata(c.ResponseTrailer(), header, trailer)
 		}
-
-		res := connect.NewResponse(&message{value: out.(proto.Message)})
-		maps.Copy(res.Header(), t.header)
-		maps.Copy(res.Trailer(), t.trailer)
-		return res, nil
-	}
-
-	if isImport(path) {
-		return connect.NewUnaryHandler(path, call, newHandlerOptions(s.turns, maxImportSize, protojson.Unmarshal))
-	}
-	return connect.NewUnaryHandler(path, call, s.handlerOptions)
+		return convertError(err)
+	})
 }
 
 // newCallContext returns the context of a gRPC call. It has the request headers
@@ -116,7 +157,7 @@ func (a address) String() string  { return string(a) }
 // transportStream collects the response metadata of a call.
 type transportStream struct {
 	method          string
-	header, trailer http.Header
+	header, trailer metadataWriter
 	connection      *connection // set by newCallContext
 }
 
@@ -138,7 +179,20 @@ func (t *transportStream) CloseConnection() { t.connection.header.Set("Connectio
 // Interrupt ends the writes of the response.
 func (t *transportStream) Interrupt() { t.connection.write.expire() }
 
-func addMetadata(to http.Header, md metadata.MD) error {
+// metadataWriter is an http.Header or a *connect.Header.
+type metadataWriter interface{ Add(key, value string) }
+
+func copyMetadata(to metadataWriter, from ...http.Header) {
+	for _, header := range from {
+		for k, values := range header {
+			for _, v := range values {
+				to.Add(k, v)
+			}
+		}
+	}
+}
+
+func addMetadata(to metadataWriter, md metadata.MD) error {
 	for k, values := range md {
 		for _, v := range values {
 			if strings.HasSuffix(k, "-bin") {

@@ -3,10 +3,10 @@ package web
 import (
 	"bytes"
 	"context"
-	"errors"
-	"net/http"
+	"io"
 
-	"connectrpc.com/connect"
+	"connectrpc.com/connect/v2"
+	"connectrpc.com/connect/v2/connectproto"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
@@ -16,12 +16,11 @@ import (
 	"example.com/chat/rpc/internal/httpcall"
 )
 
-// message is a request or a response. Only the gRPC method knows the type of
-// its request, so a request remains encoded until the method decodes it.
+// message is a request. Only the gRPC method knows the type of its request, so
+// the request remains encoded until the method decodes it.
 type message struct {
-	value proto.Message // of a response
-	data  []byte        // of a request
-	codec codec         // of a request
+	data  []byte
+	codec codec
 }
 
 // decode decodes the request into to, which has the type that the method
@@ -60,24 +59,33 @@ func newJSONCodec(name string, turns codingQueue) codec {
 	return codec{name, httpcall.JSON, protojson.MarshalOptions{}.MarshalAppend, guard.UnmarshalJSON, turns}
 }
 
-func (c codec) Name() string                  { return c.name }
-func (c codec) Marshal(m any) ([]byte, error) { return c.MarshalAppend(nil, m) }
+func (c codec) Name() string { return c.name }
 
-// MarshalAppend encodes a *message or a proto.Message, such as the status of an
-// error for gRPC and gRPC-Web.
-func (c codec) MarshalAppend(to []byte, m any) ([]byte, error) {
-	if response, ok := m.(*message); ok {
-		m = response.value
+// MarshalWrite encodes a response, or the status of an error for gRPC and
+// gRPC-Web.
+func (c codec) MarshalWrite(_ context.Context, w io.Writer, m any) error {
+	var free []byte
+	if buffer, ok := w.(*bytes.Buffer); ok {
+		free = buffer.AvailableBuffer() // saves an allocation
 	}
-	if httpcall.Shared(m.(proto.Message)) == nil {
-		return c.marshalQueued(to, m.(proto.Message))
+
+	data, err := c.encode(free, m.(proto.Message))
+	if err != nil {
+		return err
+	}
+	_, err = w.Write(data)
+	return err
+}
+
+// encode returns the bytes of a message, and may use the memory of free. The
+// caller must not modify the result.
+func (c codec) encode(free []byte, m proto.Message) ([]byte, error) {
+	if httpcall.Shared(m) == nil {
+		return c.marshalQueued(free, m)
 	}
 
 	// A shared frame is encoded only once, and its whole crowd would wait for a turn.
-	data, err := httpcall.Encode(m.(proto.Message), c.format, func(m proto.Message) ([]byte, error) {
-		return c.marshal(nil, m)
-	})
-	return append(to, data...), err // connect reuses the memory of the result
+	return httpcall.Encode(m, c.format, func(m proto.Message) ([]byte, error) { return c.marshal(nil, m) })
 }
 
 func (c codec) marshalQueued(to []byte, m proto.Message) ([]byte, error) {
@@ -88,9 +96,12 @@ func (c codec) marshalQueued(to []byte, m proto.Message) ([]byte, error) {
 	return to, err
 }
 
-func (c codec) Unmarshal(data []byte, m any) error {
-	*m.(*message) = message{data: bytes.Clone(data), codec: c} // connect reuses the memory of data
-	return nil
+// UnmarshalRead stores a request in a *message.
+func (c codec) UnmarshalRead(_ context.Context, r io.Reader, m any) error {
+	var data bytes.Buffer
+	_, err := io.Copy(&data, r) // connect passes a buffer, so this allocates once
+	*m.(*message) = message{data: data.Bytes(), codec: c}
+	return err
 }
 
 // toStatus returns the status that a grpc.Server sends for an error.
@@ -101,21 +112,15 @@ func toStatus(err error) *status.Status {
 	return status.FromContextError(err) // codes.Unknown for all other errors
 }
 
-// convertError converts the error of a gRPC method, with its details and the
-// metadata of the call.
-func convertError(err error, metadata ...http.Header) error {
+// convertError converts the error of a gRPC method, with its details.
+func convertError(err error) error {
 	s := toStatus(err)
 	// The codes of gRPC and of connect have the same numbers.
-	e := connect.NewError(connect.Code(s.Code()), errors.New(s.Message()))
+	e := connect.NewError(connect.Code(s.Code()), s.Message())
 
 	for _, d := range s.Proto().GetDetails() {
-		if detail, err := connect.NewErrorDetail(d); err == nil { // cannot fail for an Any
-			e.AddDetail(detail)
-		}
-	}
-	for _, md := range metadata {
-		for k, values := range md {
-			e.Meta()[k] = append(e.Meta()[k], values...)
+		if detail, err := connectproto.NewErrorDetail(d); err == nil { // cannot fail for an Any
+			e = e.WithDetail(detail)
 		}
 	}
 	return e

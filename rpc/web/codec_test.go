@@ -24,8 +24,7 @@ func TestCodingQueue(t *testing.T) {
 			return m.decode(context.Background(), &chatpb.SendRequest{})
 		},
 		"encode": func(turns codingQueue, text string) error {
-			_, err := newJSONCodec("json", turns).Marshal(&message{value: &chatpb.Message{Text: text}})
-			return err
+			return newJSONCodec("json", turns).MarshalWrite(context.Background(), io.Discard, &chatpb.Message{Text: text})
 		},
 		"compress": func(turns codingQueue, text string) error {
 			_, err := compressor{gzip.NewWriter(io.Discard), turns}.Write([]byte(text))
@@ -57,7 +56,7 @@ func TestCodingQueue_SharedFrame(t *testing.T) {
 		turns := newBusyQueue(start.Add(time.Second))
 		shared := httpcall.Share(&chatpb.SubscribeResponse{Cursor: strings.Repeat("x", 2*maxSmallSize)})
 
-		_, err := newProtoCodec(turns).Marshal(&message{value: shared.Frame})
+		err := newProtoCodec(turns).MarshalWrite(t.Context(), io.Discard, shared.Frame)
 		assert.NoError(t, err)
 		assert.Zero(t, time.Since(start))
 

@@ -1,7 +1,6 @@
 package web
 
 import (
-	"cmp"
 	"compress/gzip"
 	"context"
 	"io"
@@ -10,7 +9,8 @@ import (
 	"runtime"
 	"slices"
 
-	"connectrpc.com/connect"
+	"connectrpc.com/connect/v2"
+	"connectrpc.com/connect/v2/connectgzip"
 	"google.golang.org/grpc/peer"
 
 	"example.com/chat/internal/base/limit"
@@ -36,7 +36,7 @@ func newCodingQueue() codingQueue {
 
 // do runs the work for a message of size bytes. For large messages, the
 // addresses of the callers are served round-robin. All responses count as one
-// address, because connect passes no context to a codec.
+// address.
 func (t codingQueue) do(ctx context.Context, size int, work func() error) error {
 	if size <= maxSmallSize {
 		return work()
@@ -48,30 +48,43 @@ func (t codingQueue) do(ctx context.Context, size int, work func() error) error 
 	return t.turns.Do(ctx, limit.NetworkOf(from), work)
 }
 
-// withGzip replaces the gzip compression of connect by a faster level of
-// compression that waits in the fair queue.
-func (t codingQueue) withGzip() connect.HandlerOption {
-	newDecompressor := func() connect.Decompressor { return &gzip.Reader{} }
-	return connect.WithCompression("gzip", newDecompressor, func() connect.Compressor {
-		w, _ := gzip.NewWriterLevel(io.Discard, gzip.BestSpeed) // the level is valid
-		return compressor{w, t}
-	})
+// fastGzip is the fastest level of gzip. It reuses its writers.
+var fastGzip = connectgzip.New(connectgzip.WithLevel(gzip.BestSpeed))
+
+// queuedGzip is a gzip compression that waits in the fair queue.
+type queuedGzip struct {
+	*connectgzip.Compressor
+	turns codingQueue
+}
+
+var _ connect.Compressor = queuedGzip{}
+
+func (g queuedGzip) Compress(to io.Writer) (io.WriteCloser, error) {
+	w, err := g.Compressor.Compress(to)
+	if err != nil {
+		return nil, err
+	}
+	return compressor{w, g.turns}, nil
 }
 
 // compressor compresses in a slot of the fair queue. It writes to a buffer of
 // connect, so a slow client never holds a slot.
 type compressor struct {
-	*gzip.Writer
+	io.WriteCloser
 	turns codingQueue
 }
 
 func (c compressor) Write(p []byte) (written int, err error) {
 	for part := range slices.Chunk(p, 256<<10) {
 		err := c.turns.do(context.Background(), len(part), func() error {
-			n, err := c.Writer.Write(part)
+			n, err := c.WriteCloser.Write(part)
 			written += n
-			flushErr := c.Flush() // otherwise, Close would compress the last 64 KiB
-			return cmp.Or(err, flushErr)
+
+			// Otherwise, Close would compress the last 64 KiB.
+			if w, ok := c.WriteCloser.(interface{ Flush() error }); ok && err == nil {
+				return w.Flush()
+			}
+			return err
 		})
 		if err != nil {
 			return written, err

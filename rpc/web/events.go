@@ -9,7 +9,8 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"connectrpc.com/connect"
+	"connectrpc.com/connect/v2"
+	"connectrpc.com/connect/v2/connecthttp"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/protobuf/proto"
@@ -30,10 +31,11 @@ const (
 // comment of the package. A heartbeat has only an id, which EventSource stores
 // without reporting an event.
 func (s *serviceMux) eventsHandler(path string, m grpc.StreamDesc, service any) http.Handler {
-	errorWriter := connect.NewErrorWriter()
+	errorWriter := connecthttp.NewErrorWriter()
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		request, _ := proto.Marshal(parseSubscribeRequest(r)) // cannot fail for UTF-8
-		t := &transportStream{method: path, header: w.Header(), trailer: http.Header{}}
+		trailer := http.Header{}
+		t := &transportStream{method: path, header: w.Header(), trailer: trailer}
 		out := &eventWriter{w: w, json: newJSONCodec("json", s.turns), connection: connectionFromContext(r.Context())}
 		err := s.runStream(m, service, &serverStream{
 			ServerTransportStream: t,
@@ -48,7 +50,8 @@ func (s *serviceMux) eventsHandler(path string, m grpc.StreamDesc, service any) 
 		case out.started, isEventSource && isTemporary(err):
 			_ = out.writeEnd(err) // fails if the caller has disconnected
 		default:
-			_ = errorWriter.Write(w, r, convertError(err, t.trailer)) // as above
+			copyMetadata(w.Header(), trailer)
+			_ = errorWriter.Write(w, r, convertError(err)) // as above
 		}
 	})
 }

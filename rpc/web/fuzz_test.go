@@ -17,7 +17,8 @@ import (
 	"testing/iotest"
 	"time"
 
-	"connectrpc.com/connect"
+	"connectrpc.com/connect/v2"
+	"connectrpc.com/connect/v2/connecthttp"
 	"github.com/gobwas/ws"
 	"github.com/gobwas/ws/wsutil"
 	"google.golang.org/grpc"
@@ -180,23 +181,18 @@ func (b bodyReplacer) Do(r *http.Request) (*http.Response, error) {
 }
 
 // callEcho calls a method of echoService.
-func callEcho(ctx context.Context, via bodyReplacer, isStream bool, options ...connect.ClientOption) (*chatpb.SendRequest, error) {
-	newClient := connect.NewClient[chatpb.SendRequest, chatpb.SendRequest]
-	request := connect.NewRequest(&chatpb.SendRequest{})
+func callEcho(ctx context.Context, via bodyReplacer, isStream bool, options []connecthttp.Option) (*chatpb.SendRequest, error) {
+	c := connect.NewClient(connecthttp.NewTransport(via, "http://host", options...))
+	request, response := &chatpb.SendRequest{}, &chatpb.SendRequest{}
 	if !isStream {
-		response, err := newClient(via, "http://host/echo/Unary", options...).CallUnary(ctx, request)
-		if err != nil {
-			return nil, err
-		}
-		return response.Msg, nil
+		return response, c.CallUnary(ctx, connect.Spec{Procedure: "/echo/Unary", StreamType: connect.StreamTypeUnary}, request, response)
 	}
 
-	stream, err := newClient(via, "http://host/echo/Stream", options...).CallServerStream(ctx, request)
+	stream, err := c.CallServerStream(ctx, connect.Spec{Procedure: "/echo/Stream", StreamType: connect.StreamTypeServer}, request)
 	if err != nil {
 		return nil, err
 	}
-	stream.Receive()
-	return stream.Msg(), errors.Join(stream.Err(), stream.Close())
+	return response, errors.Join(stream.Receive(response), stream.Close())
 }
 
 // FuzzHandler sends a body in each protocol and format, with and without the
@@ -214,40 +210,35 @@ func FuzzHandler(f *testing.F) {
 	}
 
 	handler := New(Options{Register: echoService{}.RegisterClients})
-	protocols := map[string]connect.ClientOption{
-		"Connect":  connect.WithClientOptions(),
-		"gRPC":     connect.WithGRPC(),
-		"gRPC-Web": connect.WithGRPCWeb(),
+	protocols := map[string][]connecthttp.Option{
+		"Connect":  nil,
+		"gRPC":     {connecthttp.WithGRPC()},
+		"gRPC-Web": {connecthttp.WithGRPCWeb()},
 	}
-	formats := map[string]struct {
-		option    connect.ClientOption
-		unmarshal func([]byte, proto.Message) error
-	}{
-		"binary": {connect.WithClientOptions(), proto.UnmarshalOptions{DiscardUnknown: true}.Unmarshal},
-		"JSON":   {connect.WithProtoJSON(), protojson.Unmarshal},
+	formats := map[string]func([]byte, proto.Message) error{
+		connect.CodecNameProto: proto.UnmarshalOptions{DiscardUnknown: true}.Unmarshal,
+		connect.CodecNameJSON:  protojson.Unmarshal,
 	}
 	frame := func(content []byte) []byte {
 		return append(binary.BigEndian.AppendUint32([]byte{0}, uint32(len(content))), content...)
 	}
 
 	f.Fuzz(func(t *testing.T, input []byte) {
-		for protocol, protocolOption := range protocols {
-			for name, format := range formats {
+		for protocol, protocolOptions := range protocols {
+			for name, unmarshal := range formats {
+				options := append([]connecthttp.Option{connecthttp.WithSendCodec(name)}, protocolOptions...)
 				for _, isStream := range []bool{false, true} {
 					for _, body := range [][]byte{input, frame(input)} {
 						content := body
 						isIntact := true
-						hasMessage := true
 						if isStream || protocol != "Connect" {
-							first := trimEndFrame(protocol, body)
-							content = first[min(5, len(first)):]
+							content = body[min(5, len(body)):]
 							isIntact = bytes.Equal(body, frame(content))
-							hasMessage = bytes.Equal(first, frame(content))
 						}
 						want := &chatpb.SendRequest{}
-						isValid := hasMessage && (len(content) == 0 || format.unmarshal(content, want) == nil)
+						isValid := isIntact && (len(content) == 0 || unmarshal(content, want) == nil)
 
-						got, err := callEcho(t.Context(), bodyReplacer{handler, body}, isStream, protocolOption, format.option)
+						got, err := callEcho(t.Context(), bodyReplacer{handler, body}, isStream, options)
 						wronglyAccepted := err == nil && (!isValid || !proto.Equal(got, want))
 						wronglyRejected := err != nil && isIntact && !isInvalid(err)
 						if wronglyAccepted || wronglyRejected {
@@ -258,21 +249,6 @@ func FuzzHandler(f *testing.F) {
 			}
 		}
 	})
-}
-
-// trimEndFrame returns the first frame of a body if only a frame that ends the
-// stream follows it, and otherwise the body. The protocols define such a frame
-// for responses, and connect-go also accepts it at the end of a request.
-func trimEndFrame(protocol string, body []byte) []byte {
-	endFlag := map[string]byte{"Connect": 0x02, "gRPC-Web": 0x80}[protocol]
-	size := func(frame []byte) int { return 5 + int(binary.BigEndian.Uint32(frame[1:])) }
-	if len(body) < 5 || len(body) < size(body)+5 {
-		return body
-	}
-	if last := body[size(body):]; last[0]&endFlag != 0 && size(last) == len(last) {
-		return body[:size(body)]
-	}
-	return body
 }
 
 // isInvalid reports whether an error has the code of bad input, and a reason.

@@ -17,7 +17,8 @@ import (
 	"net/http"
 	"strings"
 
-	"connectrpc.com/connect"
+	"connectrpc.com/connect/v2"
+	"connectrpc.com/connect/v2/connecthttp"
 	"google.golang.org/genproto/googleapis/rpc/errdetails"
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/proto"
@@ -108,7 +109,7 @@ type serviceMux struct {
 	mux            http.ServeMux
 	slowCalls      guard.SlowCalls
 	turns          codingQueue
-	handlerOptions connect.HandlerOption
+	handlerOptions []connecthttp.Option
 	socketMethods  map[string]*socketMethod // by path
 	socketService  httpcall.SocketService   // nil without the method Subscribe
 }
@@ -169,7 +170,7 @@ func (s *serviceMux) checkCall(mediaTypePrefix, usage string, method http.Handle
 			writeError(w, http.StatusMethodNotAllowed, "%s", usage)
 		case !isKnownFormat:
 			writeError(w, http.StatusUnsupportedMediaType, "the Content-Type is %q: %s", mediaType, usage)
-		case isCompressed(r): // connect would decompress all of it, also beyond maxRequestSize
+		case isCompressed(r): // decompression would bypass the fair queue
 			writeError(w, http.StatusUnsupportedMediaType, "the request is compressed: send it without compression")
 		default:
 			limitRequest(w, r, s.maxSizeOf(r))

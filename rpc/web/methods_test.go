@@ -10,7 +10,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"connectrpc.com/connect"
+	"connectrpc.com/connect/v2"
 	"github.com/alecthomas/assert/v2"
 	"github.com/oklog/ulid/v2"
 	"google.golang.org/grpc"

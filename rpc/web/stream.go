@@ -7,7 +7,7 @@ import (
 	"net/http"
 	"time"
 
-	"connectrpc.com/connect"
+	"connectrpc.com/connect/v2"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
@@ -59,23 +59,22 @@ var errPollEnded = fmt.Errorf("%w: a middleware of the application buffers this 
 	"Flush or Unwrap method; subscribe again with the last cursor", context.DeadlineExceeded)
 
 func (s *serviceMux) streamHandler(path string, m grpc.StreamDesc, service any) http.Handler {
-	call := func(ctx context.Context, req *connect.Request[message], out *connect.ServerStream[message]) error {
-		t := &transportStream{method: path, header: out.ResponseHeader(), trailer: out.ResponseTrailer()}
+	return s.methodHandler(path, connect.StreamTypeServer, func(ctx context.Context, c *connectCall) error {
+		t := &transportStream{method: path, header: c.ResponseHeader(), trailer: c.ResponseTrailer()}
 		err := s.runStream(m, service, &serverStream{
 			ServerTransportStream: t,
-			ctx:                   newCallContext(ctx, req.Header(), req.Peer().Addr, t),
-			request:               req.Msg,
+			ctx:                   c.newContext(ctx, t),
+			request:               &c.request,
 			send: func(m proto.Message) error {
 				t.connection.extendWriteDeadline()
-				return out.Send(&message{value: m})
+				return c.stream.Send(m)
 			},
 		})
 		if err != nil {
-			return convertError(err) // connect has the metadata already
+			return convertError(err)
 		}
 		return nil
-	}
-	return connect.NewServerStreamHandler(path, call, s.handlerOptions)
+	})
 }
 
 // runStream calls the method with the interceptor of the application.

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"connectrpc.com/connect"
+	"connectrpc.com/connect/v2/connecthttp"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -114,7 +114,7 @@ func writeStatus(w http.ResponseWriter, r *http.Request, err error) {
 	// The writer chooses a protocol by the Content-Type, which is that of a
 	// file here.
 	plain := &http.Request{Method: r.Method, URL: r.URL}
-	_ = connect.NewErrorWriter().Write(w, plain, convertError(err)) // fails if the caller has disconnected
+	_ = connecthttp.NewErrorWriter().Write(w, plain, convertError(err)) // fails if the caller has disconnected
 }
 
 // uploadStream turns the body of a request into the frames of UploadFile.

@@ -29,7 +29,8 @@ var clientModules = slices.Concat(grpcModules, []string{
 // modules for S3 are not among them.
 var nodeModules = slices.Concat(clientModules, []string{
 	// These are our own choices.
-	"connectrpc.com/connect",              // the methods over HTTP
+	"connectrpc.com/connect/v2",           // the methods over HTTP
+	"github.com/coder/websocket",          // for connect, whose WebSockets stay off
 	"filippo.io/age",                      // encryption of backups
 	"filippo.io/hpke",                     // for age
 	"github.com/gobwas/httphead",          // for gobwas/ws

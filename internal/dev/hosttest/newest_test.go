@@ -28,10 +28,11 @@ var chatPackages = []string{
 // use themselves, and that chat links or shares modules with. See
 // [TestNewest_KnownBreak] for raft and memberlist.
 var commonLibraries = []string{
-	"connectrpc.com/connect",
+	"connectrpc.com/connect/v2/connecthttp",
 	"filippo.io/age",
 	"github.com/cockroachdb/errors",
 	"github.com/cockroachdb/pebble/v2",
+	"github.com/coder/websocket",
 	"github.com/getsentry/sentry-go",
 	"github.com/gobwas/ws",
 	"github.com/golang-jwt/jwt/v5",
