@@ -3,6 +3,16 @@ module example.com/chat/internal/dev/browsertest
 go 1.27.0
 
 require (
+	example.com/chat v0.0.0
+	github.com/alecthomas/assert/v2 v2.11.0
+	// This is the version of the protocol that chromedp is written for.
+	github.com/chromedp/cdproto v0.162.7
+	github.com/chromedp/chromedp v0.25.3
+	google.golang.org/grpc v1.86.0
+	google.golang.org/protobuf v1.36.12
+)
+
+require (
 	connectrpc.com/connect/v2 v2.2.1 // indirect
 	filippo.io/age v1.4.0 // indirect
 	filippo.io/hpke v0.4.0 // indirect
@@ -64,7 +74,7 @@ require (
 	github.com/oklog/ulid/v2 v2.1.2 // indirect
 	github.com/philhofer/fwd v1.2.0 // indirect
 	github.com/pkg/errors v0.9.1 // indirect
-	github.com/planetscale/vtprotobuf v0.6.1 // indirect
+	github.com/planetscale/vtprotobuf v0.6.2 // indirect
 	github.com/prometheus/client_golang v1.25.0 // indirect
 	github.com/prometheus/client_model v0.6.3 // indirect
 	github.com/prometheus/common v0.72.0 // indirect
@@ -92,15 +102,6 @@ require (
 	golang.org/x/time v0.16.0 // indirect
 	google.golang.org/genproto/googleapis/rpc v0.0.0-20261221170044-6871568f69e5 // indirect
 	gopkg.in/ini.v1 v1.67.3 // indirect
-)
-
-require (
-	example.com/chat v0.0.0
-	github.com/alecthomas/assert/v2 v2.11.0
-	github.com/chromedp/cdproto v0.162.7
-	github.com/chromedp/chromedp v0.25.0
-	google.golang.org/grpc v1.86.0
-	google.golang.org/protobuf v1.36.12
 )
 
 replace example.com/chat => ../../..

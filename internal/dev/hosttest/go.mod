@@ -13,10 +13,11 @@ require (
 	github.com/golang/protobuf v1.5.4
 	github.com/gorilla/handlers v1.5.2
 	github.com/grpc-ecosystem/go-grpc-middleware/v2 v2.3.4
+	// This release is more recent than v2.0.0.
 	github.com/hashicorp/consul/api v1.35.0
 	github.com/klauspost/compress v1.21.1
 	github.com/labstack/echo/v4 v4.16.6
-	github.com/planetscale/vtprotobuf v0.6.1
+	github.com/planetscale/vtprotobuf v0.6.2
 	github.com/pocketbase/pocketbase v0.40.4
 	github.com/zeromicro/go-zero v1.11.0
 	go.uber.org/fx v1.24.0
