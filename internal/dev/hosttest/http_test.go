@@ -21,8 +21,8 @@ import (
 	kratoshttp "github.com/go-kratos/kratos/v2/transport/http"
 	"github.com/gorilla/handlers"
 	"github.com/klauspost/compress/gzhttp"
-	"github.com/labstack/echo/v4"
-	echomiddleware "github.com/labstack/echo/v4/middleware"
+	"github.com/labstack/echo/v5"
+	echomiddleware "github.com/labstack/echo/v5/middleware"
 	"go.uber.org/fx"
 
 	"example.com/chat"
@@ -38,8 +38,8 @@ func newGin(h http.Handler) http.Handler {
 
 func newEcho(h http.Handler) http.Handler {
 	e := echo.New()
-	e.Use(echomiddleware.Recover(), echomiddleware.RequestID(), echomiddleware.Secure(), echomiddleware.CORS(),
-		echomiddleware.Gzip(), echomiddleware.BodyLimit("2M"), echomiddleware.ContextTimeout(2*time.Second))
+	e.Use(echomiddleware.Recover(), echomiddleware.RequestID(), echomiddleware.Secure(), echomiddleware.CORS("*"),
+		echomiddleware.Gzip(), echomiddleware.BodyLimit(2<<20), echomiddleware.ContextTimeout(2*time.Second))
 	e.Any("/chat/*", echo.WrapHandler(h))
 	e.GET("/shop", echo.WrapHandler(http.HandlerFunc(serveShop)))
 	return e
