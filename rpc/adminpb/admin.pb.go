@@ -2956,27 +2956,31 @@ const file_raftchat_admin_v1_admin_proto_rawDesc = "" +
 	"\rbackup_window\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\fbackupWindow\"\x12\n" +
 	"\x10ListSinksRequest\"B\n" +
 	"\x11ListSinksResponse\x12-\n" +
-	"\x05sinks\x18\x01 \x03(\v2\x17.raftchat.admin.v1.SinkR\x05sinks2\xcc\x0f\n" +
+	"\x05sinks\x18\x01 \x03(\v2\x17.raftchat.admin.v1.SinkR\x05sinks2\xe0\x0f\n" +
 	"\fAdminService\x12f\n" +
 	"\fListAccounts\x12&.raftchat.admin.v1.ListAccountsRequest\x1a'.raftchat.admin.v1.ListAccountsResponse\"\x05\x88\xe1\xfd\x06\x01\x12{\n" +
 	"\x13ListLargestAccounts\x12-.raftchat.admin.v1.ListLargestAccountsRequest\x1a..raftchat.admin.v1.ListLargestAccountsResponse\"\x05\x88\xe1\xfd\x06\x01\x12i\n" +
-	"\rCreateAccount\x12'.raftchat.admin.v1.CreateAccountRequest\x1a(.raftchat.admin.v1.CreateAccountResponse\"\x05\x88\xe1\xfd\x06\x03\x12i\n" +
-	"\rUpdateAccount\x12'.raftchat.admin.v1.UpdateAccountRequest\x1a(.raftchat.admin.v1.UpdateAccountResponse\"\x05\x88\xe1\xfd\x06\x03\x12c\n" +
+	"\rCreateAccount\x12'.raftchat.admin.v1.CreateAccountRequest\x1a(.raftchat.admin.v1.CreateAccountResponse\"\x05\x88\xe1\xfd\x06\x03\x12n\n" +
+	"\rUpdateAccount\x12'.raftchat.admin.v1.UpdateAccountRequest\x1a(.raftchat.admin.v1.UpdateAccountResponse\"\n" +
+	"\x88\xe1\xfd\x06\x03\x90\xe1\xfd\x06\x01\x12c\n" +
 	"\vCreateToken\x12%.raftchat.admin.v1.CreateTokenRequest\x1a&.raftchat.admin.v1.CreateTokenResponse\"\x05\x88\xe1\xfd\x06\x03\x12i\n" +
 	"\rDeleteAccount\x12'.raftchat.admin.v1.DeleteAccountRequest\x1a(.raftchat.admin.v1.DeleteAccountResponse\"\x05\x88\xe1\xfd\x06\x03\x12c\n" +
 	"\vReleaseName\x12%.raftchat.admin.v1.ReleaseNameRequest\x1a&.raftchat.admin.v1.ReleaseNameResponse\"\x05\x88\xe1\xfd\x06\x03\x12]\n" +
 	"\tListRooms\x12#.raftchat.admin.v1.ListRoomsRequest\x1a$.raftchat.admin.v1.ListRoomsResponse\"\x05\x88\xe1\xfd\x06\x01\x12c\n" +
-	"\vListMembers\x12%.raftchat.admin.v1.ListMembersRequest\x1a&.raftchat.admin.v1.ListMembersResponse\"\x05\x88\xe1\xfd\x06\x01\x12W\n" +
-	"\aSetRole\x12!.raftchat.admin.v1.SetRoleRequest\x1a\".raftchat.admin.v1.SetRoleResponse\"\x05\x88\xe1\xfd\x06\x03\x12r\n" +
-	"\x10SetRecordKeeping\x12*.raftchat.admin.v1.SetRecordKeepingRequest\x1a+.raftchat.admin.v1.SetRecordKeepingResponse\"\x05\x88\xe1\xfd\x06\x03\x12`\n" +
+	"\vListMembers\x12%.raftchat.admin.v1.ListMembersRequest\x1a&.raftchat.admin.v1.ListMembersResponse\"\x05\x88\xe1\xfd\x06\x01\x12\\\n" +
+	"\aSetRole\x12!.raftchat.admin.v1.SetRoleRequest\x1a\".raftchat.admin.v1.SetRoleResponse\"\n" +
+	"\x88\xe1\xfd\x06\x03\x90\xe1\xfd\x06\x01\x12w\n" +
+	"\x10SetRecordKeeping\x12*.raftchat.admin.v1.SetRecordKeepingRequest\x1a+.raftchat.admin.v1.SetRecordKeepingResponse\"\n" +
+	"\x88\xe1\xfd\x06\x03\x90\xe1\xfd\x06\x01\x12`\n" +
 	"\n" +
 	"DeleteRoom\x12$.raftchat.admin.v1.DeleteRoomRequest\x1a%.raftchat.admin.v1.DeleteRoomResponse\"\x05\x88\xe1\xfd\x06\x03\x12i\n" +
 	"\rPreviewChange\x12'.raftchat.admin.v1.PreviewChangeRequest\x1a(.raftchat.admin.v1.PreviewChangeResponse\"\x05\x88\xe1\xfd\x06\x01\x12l\n" +
 	"\x0eDeleteMessages\x12(.raftchat.admin.v1.DeleteMessagesRequest\x1a).raftchat.admin.v1.DeleteMessagesResponse\"\x05\x88\xe1\xfd\x06\x03\x12c\n" +
 	"\vListReports\x12%.raftchat.admin.v1.ListReportsRequest\x1a&.raftchat.admin.v1.ListReportsResponse\"\x05\x88\xe1\xfd\x06\x01\x12i\n" +
 	"\rResolveReport\x12'.raftchat.admin.v1.ResolveReportRequest\x1a(.raftchat.admin.v1.ResolveReportResponse\"\x05\x88\xe1\xfd\x06\x03\x12c\n" +
-	"\vGetSettings\x12%.raftchat.admin.v1.GetSettingsRequest\x1a&.raftchat.admin.v1.GetSettingsResponse\"\x05\x88\xe1\xfd\x06\x01\x12l\n" +
-	"\x0eUpdateSettings\x12(.raftchat.admin.v1.UpdateSettingsRequest\x1a).raftchat.admin.v1.UpdateSettingsResponse\"\x05\x88\xe1\xfd\x06\x03\x12]\n" +
+	"\vGetSettings\x12%.raftchat.admin.v1.GetSettingsRequest\x1a&.raftchat.admin.v1.GetSettingsResponse\"\x05\x88\xe1\xfd\x06\x01\x12q\n" +
+	"\x0eUpdateSettings\x12(.raftchat.admin.v1.UpdateSettingsRequest\x1a).raftchat.admin.v1.UpdateSettingsResponse\"\n" +
+	"\x88\xe1\xfd\x06\x03\x90\xe1\xfd\x06\x01\x12]\n" +
 	"\tListSinks\x12#.raftchat.admin.v1.ListSinksRequest\x1a$.raftchat.admin.v1.ListSinksResponse\"\x05\x88\xe1\xfd\x06\x01B&Z$example.com/chat/rpc/adminpb;adminpbb\x06proto3"
 
 var (

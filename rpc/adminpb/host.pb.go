@@ -3185,7 +3185,7 @@ const file_raftchat_admin_v1_host_proto_rawDesc = "" +
 	"\x1cIMPORT_NOTE_KIND_UNSPECIFIED\x10\x00\x12\x1c\n" +
 	"\x18IMPORT_NOTE_KIND_CLEANED\x10\x01\x12\x1a\n" +
 	"\x16IMPORT_NOTE_KIND_EMPTY\x10\x02\x12\x1d\n" +
-	"\x19IMPORT_NOTE_KIND_REJECTED\x10\x032\xf2\n" +
+	"\x19IMPORT_NOTE_KIND_REJECTED\x10\x032\xf7\n" +
 	"\n" +
 	"\vHostService\x12`\n" +
 	"\n" +
@@ -3196,9 +3196,10 @@ const file_raftchat_admin_v1_host_proto_rawDesc = "" +
 	"\rRemoveMembers\x12'.raftchat.admin.v1.RemoveMembersRequest\x1a(.raftchat.admin.v1.RemoveMembersResponse\"\x05\x88\xe1\xfd\x06\x03\x12N\n" +
 	"\x04Post\x12\x1e.raftchat.admin.v1.PostRequest\x1a\x1f.raftchat.admin.v1.PostResponse\"\x05\x88\xe1\xfd\x06\x03\x12`\n" +
 	"\n" +
-	"AppendPost\x12$.raftchat.admin.v1.AppendPostRequest\x1a%.raftchat.admin.v1.AppendPostResponse\"\x05\x88\xe1\xfd\x06\x03\x12`\n" +
+	"AppendPost\x12$.raftchat.admin.v1.AppendPostRequest\x1a%.raftchat.admin.v1.AppendPostResponse\"\x05\x88\xe1\xfd\x06\x03\x12e\n" +
 	"\n" +
-	"UpdatePost\x12$.raftchat.admin.v1.UpdatePostRequest\x1a%.raftchat.admin.v1.UpdatePostResponse\"\x05\x88\xe1\xfd\x06\x03\x12f\n" +
+	"UpdatePost\x12$.raftchat.admin.v1.UpdatePostRequest\x1a%.raftchat.admin.v1.UpdatePostResponse\"\n" +
+	"\x88\xe1\xfd\x06\x03\x90\xe1\xfd\x06\x01\x12f\n" +
 	"\fReadMessages\x12&.raftchat.admin.v1.ReadMessagesRequest\x1a'.raftchat.admin.v1.ReadMessagesResponse\"\x05\x88\xe1\xfd\x06\x01\x12f\n" +
 	"\fReadVersions\x12&.raftchat.admin.v1.ReadVersionsRequest\x1a'.raftchat.admin.v1.ReadVersionsResponse\"\x05\x88\xe1\xfd\x06\x01\x12Z\n" +
 	"\bReadFile\x12\".raftchat.admin.v1.ReadFileRequest\x1a#.raftchat.admin.v1.ReadFileResponse\"\x05\x88\xe1\xfd\x06\x01\x12l\n" +

@@ -2925,7 +2925,7 @@ const file_raftchat_v1_account_proto_rawDesc = "" +
 	"\x16OPERATION_OUTCOME_OPEN\x10\x01\x12\x1a\n" +
 	"\x16OPERATION_OUTCOME_DONE\x10\x02\x12\x1e\n" +
 	"\x1aOPERATION_OUTCOME_CANCELED\x10\x03\x12\x1f\n" +
-	"\x1bOPERATION_OUTCOME_FORGOTTEN\x10\x042\xa0\r\n" +
+	"\x1bOPERATION_OUTCOME_FORGOTTEN\x10\x042\xaf\r\n" +
 	"\x0eAccountService\x12N\n" +
 	"\bRegister\x12\x1c.raftchat.v1.RegisterRequest\x1a\x1d.raftchat.v1.RegisterResponse\"\x05\x88\xe1\xfd\x06\x03\x12E\n" +
 	"\x05Login\x12\x19.raftchat.v1.LoginRequest\x1a\x1a.raftchat.v1.LoginResponse\"\x05\x88\xe1\xfd\x06\x03\x12W\n" +
@@ -2937,12 +2937,15 @@ const file_raftchat_v1_account_proto_rawDesc = "" +
 	"\fListAccounts\x12 .raftchat.v1.ListAccountsRequest\x1a!.raftchat.v1.ListAccountsResponse\"\x05\x88\xe1\xfd\x06\x01\x12]\n" +
 	"\rGetOwnAccount\x12!.raftchat.v1.GetOwnAccountRequest\x1a\".raftchat.v1.GetOwnAccountResponse\"\x05\x88\xe1\xfd\x06\x01\x12f\n" +
 	"\x10BatchGetAccounts\x12$.raftchat.v1.BatchGetAccountsRequest\x1a%.raftchat.v1.BatchGetAccountsResponse\"\x05\x88\xe1\xfd\x06\x01\x12i\n" +
-	"\x11BatchGetPresences\x12%.raftchat.v1.BatchGetPresencesRequest\x1a&.raftchat.v1.BatchGetPresencesResponse\"\x05\x88\xe1\xfd\x06\x01\x12]\n" +
-	"\rUpdateAccount\x12!.raftchat.v1.UpdateAccountRequest\x1a\".raftchat.v1.UpdateAccountResponse\"\x05\x88\xe1\xfd\x06\x03\x12Z\n" +
-	"\fBlockAccount\x12 .raftchat.v1.BlockAccountRequest\x1a!.raftchat.v1.BlockAccountResponse\"\x05\x88\xe1\xfd\x06\x03\x12o\n" +
+	"\x11BatchGetPresences\x12%.raftchat.v1.BatchGetPresencesRequest\x1a&.raftchat.v1.BatchGetPresencesResponse\"\x05\x88\xe1\xfd\x06\x01\x12b\n" +
+	"\rUpdateAccount\x12!.raftchat.v1.UpdateAccountRequest\x1a\".raftchat.v1.UpdateAccountResponse\"\n" +
+	"\x88\xe1\xfd\x06\x03\x90\xe1\xfd\x06\x01\x12_\n" +
+	"\fBlockAccount\x12 .raftchat.v1.BlockAccountRequest\x1a!.raftchat.v1.BlockAccountResponse\"\n" +
+	"\x88\xe1\xfd\x06\x03\x90\xe1\xfd\x06\x01\x12o\n" +
 	"\x13ListBlockedAccounts\x12'.raftchat.v1.ListBlockedAccountsRequest\x1a(.raftchat.v1.ListBlockedAccountsResponse\"\x05\x88\xe1\xfd\x06\x01\x12Z\n" +
-	"\fListSessions\x12 .raftchat.v1.ListSessionsRequest\x1a!.raftchat.v1.ListSessionsResponse\"\x05\x88\xe1\xfd\x06\x01\x12]\n" +
-	"\rUpdateSession\x12!.raftchat.v1.UpdateSessionRequest\x1a\".raftchat.v1.UpdateSessionResponse\"\x05\x88\xe1\xfd\x06\x03\x12Z\n" +
+	"\fListSessions\x12 .raftchat.v1.ListSessionsRequest\x1a!.raftchat.v1.ListSessionsResponse\"\x05\x88\xe1\xfd\x06\x01\x12b\n" +
+	"\rUpdateSession\x12!.raftchat.v1.UpdateSessionRequest\x1a\".raftchat.v1.UpdateSessionResponse\"\n" +
+	"\x88\xe1\xfd\x06\x03\x90\xe1\xfd\x06\x01\x12Z\n" +
 	"\fGetOperation\x12 .raftchat.v1.GetOperationRequest\x1a!.raftchat.v1.GetOperationResponse\"\x05\x88\xe1\xfd\x06\x01\x12c\n" +
 	"\x0fCancelOperation\x12#.raftchat.v1.CancelOperationRequest\x1a$.raftchat.v1.CancelOperationResponse\"\x05\x88\xe1\xfd\x06\x03B$Z\"example.com/chat/rpc/chatpb;chatpbb\x06proto3"
 

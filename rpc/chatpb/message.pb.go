@@ -3483,21 +3483,25 @@ const file_raftchat_v1_message_proto_rawDesc = "" +
 	"\x05Order\x12\x15\n" +
 	"\x11ORDER_UNSPECIFIED\x10\x00\x12\x16\n" +
 	"\x12ORDER_NEWEST_FIRST\x10\x01\x12\x16\n" +
-	"\x12ORDER_OLDEST_FIRST\x10\x022\xbe\v\n" +
+	"\x12ORDER_OLDEST_FIRST\x10\x022\xd2\v\n" +
 	"\x0eMessageService\x12B\n" +
 	"\x04Send\x12\x18.raftchat.v1.SendRequest\x1a\x19.raftchat.v1.SendResponse\"\x05\x88\xe1\xfd\x06\x03\x12]\n" +
 	"\rAppendMessage\x12!.raftchat.v1.AppendMessageRequest\x1a\".raftchat.v1.AppendMessageResponse\"\x05\x88\xe1\xfd\x06\x03\x12W\n" +
 	"\vStopMessage\x12\x1f.raftchat.v1.StopMessageRequest\x1a .raftchat.v1.StopMessageResponse\"\x05\x88\xe1\xfd\x06\x03\x12Z\n" +
 	"\fListMessages\x12 .raftchat.v1.ListMessagesRequest\x1a!.raftchat.v1.ListMessagesResponse\"\x05\x88\xe1\xfd\x06\x01\x12f\n" +
 	"\x10BatchGetMessages\x12$.raftchat.v1.BatchGetMessagesRequest\x1a%.raftchat.v1.BatchGetMessagesResponse\"\x05\x88\xe1\xfd\x06\x01\x12`\n" +
-	"\x0eSearchMessages\x12\".raftchat.v1.SearchMessagesRequest\x1a#.raftchat.v1.SearchMessagesResponse\"\x05\x88\xe1\xfd\x06\x02\x12]\n" +
-	"\rUpdateMessage\x12!.raftchat.v1.UpdateMessageRequest\x1a\".raftchat.v1.UpdateMessageResponse\"\x05\x88\xe1\xfd\x06\x03\x12`\n" +
-	"\x0eDeleteMessages\x12\".raftchat.v1.DeleteMessagesRequest\x1a#.raftchat.v1.DeleteMessagesResponse\"\x05\x88\xe1\xfd\x06\x03\x12E\n" +
-	"\x05React\x12\x19.raftchat.v1.ReactRequest\x1a\x1a.raftchat.v1.ReactResponse\"\x05\x88\xe1\xfd\x06\x03\x12]\n" +
-	"\rListReactions\x12!.raftchat.v1.ListReactionsRequest\x1a\".raftchat.v1.ListReactionsResponse\"\x05\x88\xe1\xfd\x06\x01\x12T\n" +
+	"\x0eSearchMessages\x12\".raftchat.v1.SearchMessagesRequest\x1a#.raftchat.v1.SearchMessagesResponse\"\x05\x88\xe1\xfd\x06\x02\x12b\n" +
+	"\rUpdateMessage\x12!.raftchat.v1.UpdateMessageRequest\x1a\".raftchat.v1.UpdateMessageResponse\"\n" +
+	"\x88\xe1\xfd\x06\x03\x90\xe1\xfd\x06\x01\x12`\n" +
+	"\x0eDeleteMessages\x12\".raftchat.v1.DeleteMessagesRequest\x1a#.raftchat.v1.DeleteMessagesResponse\"\x05\x88\xe1\xfd\x06\x03\x12J\n" +
+	"\x05React\x12\x19.raftchat.v1.ReactRequest\x1a\x1a.raftchat.v1.ReactResponse\"\n" +
+	"\x88\xe1\xfd\x06\x03\x90\xe1\xfd\x06\x01\x12]\n" +
+	"\rListReactions\x12!.raftchat.v1.ListReactionsRequest\x1a\".raftchat.v1.ListReactionsResponse\"\x05\x88\xe1\xfd\x06\x01\x12Y\n" +
 	"\n" +
-	"PinMessage\x12\x1e.raftchat.v1.PinMessageRequest\x1a\x1f.raftchat.v1.PinMessageResponse\"\x05\x88\xe1\xfd\x06\x03\x12W\n" +
-	"\vSaveMessage\x12\x1f.raftchat.v1.SaveMessageRequest\x1a .raftchat.v1.SaveMessageResponse\"\x05\x88\xe1\xfd\x06\x03\x12i\n" +
+	"PinMessage\x12\x1e.raftchat.v1.PinMessageRequest\x1a\x1f.raftchat.v1.PinMessageResponse\"\n" +
+	"\x88\xe1\xfd\x06\x03\x90\xe1\xfd\x06\x01\x12\\\n" +
+	"\vSaveMessage\x12\x1f.raftchat.v1.SaveMessageRequest\x1a .raftchat.v1.SaveMessageResponse\"\n" +
+	"\x88\xe1\xfd\x06\x03\x90\xe1\xfd\x06\x01\x12i\n" +
 	"\x11ListSavedMessages\x12%.raftchat.v1.ListSavedMessagesRequest\x1a&.raftchat.v1.ListSavedMessagesResponse\"\x05\x88\xe1\xfd\x06\x01\x12]\n" +
 	"\rReportMessage\x12!.raftchat.v1.ReportMessageRequest\x1a\".raftchat.v1.ReportMessageResponse\"\x05\x88\xe1\xfd\x06\x03\x12Z\n" +
 	"\fHideMessages\x12 .raftchat.v1.HideMessagesRequest\x1a!.raftchat.v1.HideMessagesResponse\"\x05\x88\xe1\xfd\x06\x03\x12N\n" +

@@ -101,6 +101,14 @@ var file_raftchat_v1_method_proto_extTypes = []protoimpl.ExtensionInfo{
 		Tag:           "varint,1830417,opt,name=method_kind,enum=raftchat.v1.MethodKind",
 		Filename:      "raftchat/v1/method.proto",
 	},
+	{
+		ExtendedType:  (*descriptorpb.MethodOptions)(nil),
+		ExtensionType: (*bool)(nil),
+		Field:         1830418,
+		Name:          "raftchat.v1.replaces_value",
+		Tag:           "varint,1830418,opt,name=replaces_value",
+		Filename:      "raftchat/v1/method.proto",
+	},
 }
 
 // Extension fields to descriptorpb.MethodOptions.
@@ -113,6 +121,11 @@ var (
 	//
 	// optional raftchat.v1.MethodKind method_kind = 1830417;
 	E_MethodKind = &file_raftchat_v1_method_proto_extTypes[0]
+	// Whether a call replaces the value that an earlier call has set. After the values
+	// A and B, another A is then a new change, which needs a new operation ID.
+	//
+	// optional bool replaces_value = 1830418;
+	E_ReplacesValue = &file_raftchat_v1_method_proto_extTypes[1]
 )
 
 var File_raftchat_v1_method_proto protoreflect.FileDescriptor
@@ -129,7 +142,8 @@ const file_raftchat_v1_method_proto_rawDesc = "" +
 	"\x17METHOD_KIND_LONG_CHANGE\x10\x04\x12\x16\n" +
 	"\x12METHOD_KIND_SIGNAL\x10\x05:Z\n" +
 	"\vmethod_kind\x12\x1e.google.protobuf.MethodOptions\x18\x91\xdco \x01(\x0e2\x17.raftchat.v1.MethodKindR\n" +
-	"methodKindB$Z\"example.com/chat/rpc/chatpb;chatpbb\x06proto3"
+	"methodKind:G\n" +
+	"\x0ereplaces_value\x12\x1e.google.protobuf.MethodOptions\x18\x92\xdco \x01(\bR\rreplacesValueB$Z\"example.com/chat/rpc/chatpb;chatpbb\x06proto3"
 
 var (
 	file_raftchat_v1_method_proto_rawDescOnce sync.Once
@@ -150,11 +164,12 @@ var file_raftchat_v1_method_proto_goTypes = []any{
 }
 var file_raftchat_v1_method_proto_depIdxs = []int32{
 	1, // 0: raftchat.v1.method_kind:extendee -> google.protobuf.MethodOptions
-	0, // 1: raftchat.v1.method_kind:type_name -> raftchat.v1.MethodKind
-	2, // [2:2] is the sub-list for method output_type
-	2, // [2:2] is the sub-list for method input_type
-	1, // [1:2] is the sub-list for extension type_name
-	0, // [0:1] is the sub-list for extension extendee
+	1, // 1: raftchat.v1.replaces_value:extendee -> google.protobuf.MethodOptions
+	0, // 2: raftchat.v1.method_kind:type_name -> raftchat.v1.MethodKind
+	3, // [3:3] is the sub-list for method output_type
+	3, // [3:3] is the sub-list for method input_type
+	2, // [2:3] is the sub-list for extension type_name
+	0, // [0:2] is the sub-list for extension extendee
 	0, // [0:0] is the sub-list for field type_name
 }
 
@@ -170,7 +185,7 @@ func file_raftchat_v1_method_proto_init() {
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_raftchat_v1_method_proto_rawDesc), len(file_raftchat_v1_method_proto_rawDesc)),
 			NumEnums:      1,
 			NumMessages:   0,
-			NumExtensions: 1,
+			NumExtensions: 2,
 			NumServices:   0,
 		},
 		GoTypes:           file_raftchat_v1_method_proto_goTypes,

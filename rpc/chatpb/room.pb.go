@@ -3269,27 +3269,31 @@ const file_raftchat_v1_room_proto_rawDesc = "" +
 	"\x12MEMBER_ROLE_MEMBER\x10\x05\x12\x19\n" +
 	"\x15MEMBER_ROLE_MODERATOR\x10\x06\x12\x15\n" +
 	"\x11MEMBER_ROLE_OWNER\x10\a\x12\x16\n" +
-	"\x12MEMBER_ROLE_NOBODY\x10\b2\xad\v\n" +
+	"\x12MEMBER_ROLE_NOBODY\x10\b2\xc1\v\n" +
 	"\vRoomService\x12`\n" +
 	"\x0eOpenDirectRoom\x12\".raftchat.v1.OpenDirectRoomRequest\x1a#.raftchat.v1.OpenDirectRoomResponse\"\x05\x88\xe1\xfd\x06\x03\x12T\n" +
 	"\n" +
 	"CreateRoom\x12\x1e.raftchat.v1.CreateRoomRequest\x1a\x1f.raftchat.v1.CreateRoomResponse\"\x05\x88\xe1\xfd\x06\x03\x12K\n" +
-	"\aGetRoom\x12\x1b.raftchat.v1.GetRoomRequest\x1a\x1c.raftchat.v1.GetRoomResponse\"\x05\x88\xe1\xfd\x06\x01\x12T\n" +
+	"\aGetRoom\x12\x1b.raftchat.v1.GetRoomRequest\x1a\x1c.raftchat.v1.GetRoomResponse\"\x05\x88\xe1\xfd\x06\x01\x12Y\n" +
 	"\n" +
-	"UpdateRoom\x12\x1e.raftchat.v1.UpdateRoomRequest\x1a\x1f.raftchat.v1.UpdateRoomResponse\"\x05\x88\xe1\xfd\x06\x03\x12T\n" +
+	"UpdateRoom\x12\x1e.raftchat.v1.UpdateRoomRequest\x1a\x1f.raftchat.v1.UpdateRoomResponse\"\n" +
+	"\x88\xe1\xfd\x06\x03\x90\xe1\xfd\x06\x01\x12T\n" +
 	"\n" +
 	"DeleteRoom\x12\x1e.raftchat.v1.DeleteRoomRequest\x1a\x1f.raftchat.v1.DeleteRoomResponse\"\x05\x88\xe1\xfd\x06\x03\x12N\n" +
 	"\bJoinRoom\x12\x1c.raftchat.v1.JoinRoomRequest\x1a\x1d.raftchat.v1.JoinRoomResponse\"\x05\x88\xe1\xfd\x06\x03\x12Q\n" +
-	"\tLeaveRoom\x12\x1d.raftchat.v1.LeaveRoomRequest\x1a\x1e.raftchat.v1.LeaveRoomResponse\"\x05\x88\xe1\xfd\x06\x03\x12W\n" +
-	"\vArchiveRoom\x12\x1f.raftchat.v1.ArchiveRoomRequest\x1a .raftchat.v1.ArchiveRoomResponse\"\x05\x88\xe1\xfd\x06\x03\x12K\n" +
-	"\aSetRole\x12\x1b.raftchat.v1.SetRoleRequest\x1a\x1c.raftchat.v1.SetRoleResponse\"\x05\x88\xe1\xfd\x06\x03\x12]\n" +
+	"\tLeaveRoom\x12\x1d.raftchat.v1.LeaveRoomRequest\x1a\x1e.raftchat.v1.LeaveRoomResponse\"\x05\x88\xe1\xfd\x06\x03\x12\\\n" +
+	"\vArchiveRoom\x12\x1f.raftchat.v1.ArchiveRoomRequest\x1a .raftchat.v1.ArchiveRoomResponse\"\n" +
+	"\x88\xe1\xfd\x06\x03\x90\xe1\xfd\x06\x01\x12P\n" +
+	"\aSetRole\x12\x1b.raftchat.v1.SetRoleRequest\x1a\x1c.raftchat.v1.SetRoleResponse\"\n" +
+	"\x88\xe1\xfd\x06\x03\x90\xe1\xfd\x06\x01\x12]\n" +
 	"\rPreviewChange\x12!.raftchat.v1.PreviewChangeRequest\x1a\".raftchat.v1.PreviewChangeResponse\"\x05\x88\xe1\xfd\x06\x01\x12Q\n" +
 	"\tListRooms\x12\x1d.raftchat.v1.ListRoomsRequest\x1a\x1e.raftchat.v1.ListRoomsResponse\"\x05\x88\xe1\xfd\x06\x01\x12`\n" +
 	"\x0eGetUnreadCount\x12\".raftchat.v1.GetUnreadCountRequest\x1a#.raftchat.v1.GetUnreadCountResponse\"\x05\x88\xe1\xfd\x06\x01\x12W\n" +
 	"\vSearchRooms\x12\x1f.raftchat.v1.SearchRoomsRequest\x1a .raftchat.v1.SearchRoomsResponse\"\x05\x88\xe1\xfd\x06\x02\x12W\n" +
 	"\vListMembers\x12\x1f.raftchat.v1.ListMembersRequest\x1a .raftchat.v1.ListMembersResponse\"\x05\x88\xe1\xfd\x06\x01\x12W\n" +
-	"\vListThreads\x12\x1f.raftchat.v1.ListThreadsRequest\x1a .raftchat.v1.ListThreadsResponse\"\x05\x88\xe1\xfd\x06\x01\x12\x84\x01\n" +
-	"\x1aUpdateNotificationSettings\x12..raftchat.v1.UpdateNotificationSettingsRequest\x1a/.raftchat.v1.UpdateNotificationSettingsResponse\"\x05\x88\xe1\xfd\x06\x03B$Z\"example.com/chat/rpc/chatpb;chatpbb\x06proto3"
+	"\vListThreads\x12\x1f.raftchat.v1.ListThreadsRequest\x1a .raftchat.v1.ListThreadsResponse\"\x05\x88\xe1\xfd\x06\x01\x12\x89\x01\n" +
+	"\x1aUpdateNotificationSettings\x12..raftchat.v1.UpdateNotificationSettingsRequest\x1a/.raftchat.v1.UpdateNotificationSettingsResponse\"\n" +
+	"\x88\xe1\xfd\x06\x03\x90\xe1\xfd\x06\x01B$Z\"example.com/chat/rpc/chatpb;chatpbb\x06proto3"
 
 var (
 	file_raftchat_v1_room_proto_rawDescOnce sync.Once

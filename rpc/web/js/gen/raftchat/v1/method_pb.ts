@@ -11,7 +11,7 @@ import { file_google_protobuf_descriptor } from "@bufbuild/protobuf/wkt";
  * Describes the file raftchat/v1/method.proto.
  */
 export const file_raftchat_v1_method: GenFile = /*@__PURE__*/
-  fileDesc("ChhyYWZ0Y2hhdC92MS9tZXRob2QucHJvdG8SC3JhZnRjaGF0LnYxKqcBCgpNZXRob2RLaW5kEhsKF01FVEhPRF9LSU5EX1VOU1BFQ0lGSUVEEAASFAoQTUVUSE9EX0tJTkRfUkVBRBABEhkKFU1FVEhPRF9LSU5EX0xPTkdfUkVBRBACEhYKEk1FVEhPRF9LSU5EX0NIQU5HRRADEhsKF01FVEhPRF9LSU5EX0xPTkdfQ0hBTkdFEAQSFgoSTUVUSE9EX0tJTkRfU0lHTkFMEAU6WgoLbWV0aG9kX2tpbmQSHi5nb29nbGUucHJvdG9idWYuTWV0aG9kT3B0aW9ucxiR3G8gASgOMhcucmFmdGNoYXQudjEuTWV0aG9kS2luZFIKbWV0aG9kS2luZEIkWiJleGFtcGxlLmNvbS9jaGF0L3JwYy9jaGF0cGI7Y2hhdHBiYgZwcm90bzM", [file_google_protobuf_descriptor]);
+  fileDesc("ChhyYWZ0Y2hhdC92MS9tZXRob2QucHJvdG8SC3JhZnRjaGF0LnYxKqcBCgpNZXRob2RLaW5kEhsKF01FVEhPRF9LSU5EX1VOU1BFQ0lGSUVEEAASFAoQTUVUSE9EX0tJTkRfUkVBRBABEhkKFU1FVEhPRF9LSU5EX0xPTkdfUkVBRBACEhYKEk1FVEhPRF9LSU5EX0NIQU5HRRADEhsKF01FVEhPRF9LSU5EX0xPTkdfQ0hBTkdFEAQSFgoSTUVUSE9EX0tJTkRfU0lHTkFMEAU6WgoLbWV0aG9kX2tpbmQSHi5nb29nbGUucHJvdG9idWYuTWV0aG9kT3B0aW9ucxiR3G8gASgOMhcucmFmdGNoYXQudjEuTWV0aG9kS2luZFIKbWV0aG9kS2luZDpHCg5yZXBsYWNlc192YWx1ZRIeLmdvb2dsZS5wcm90b2J1Zi5NZXRob2RPcHRpb25zGJLcbyABKAhSDXJlcGxhY2VzVmFsdWVCJFoiZXhhbXBsZS5jb20vY2hhdC9ycGMvY2hhdHBiO2NoYXRwYmIGcHJvdG8z", [file_google_protobuf_descriptor]);
 
 /**
  * MethodKind says whether a method changes anything, and whether it is long.
@@ -84,4 +84,13 @@ export const MethodKindSchema: GenEnum<MethodKind> = /*@__PURE__*/
  */
 export const method_kind: GenExtension<MethodOptions, MethodKind> = /*@__PURE__*/
   extDesc(file_raftchat_v1_method, 0);
+
+/**
+ * Whether a call replaces the value that an earlier call has set. After the values
+ * A and B, another A is then a new change, which needs a new operation ID.
+ *
+ * @generated from extension: bool replaces_value = 1830418;
+ */
+export const replaces_value: GenExtension<MethodOptions, boolean> = /*@__PURE__*/
+  extDesc(file_raftchat_v1_method, 1);
 
