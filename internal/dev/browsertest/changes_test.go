@@ -7,6 +7,7 @@ import (
 	"github.com/chromedp/cdproto/network"
 	"github.com/chromedp/chromedp"
 
+	"example.com/chat/internal/dev/must"
 	"example.com/chat/rpc/client"
 )
 
@@ -78,6 +79,39 @@ func TestChanges_ClosedPage(t *testing.T) {
 	tab.waitFor(`ui.session.mirror.changes.length === 0`)
 }
 
+// TestChanges_Offline: a canceled edit returns to the field and never arrives, and a
+// saved one outlasts its page. A waiting message marks nothing unseen as read.
+func TestChanges_Offline(t *testing.T) {
+	pages.enter(t)
+	ann, ben, room := newPair(t)
+	to := client.ToRoom(room.ID)
+	ann.send(room, "price is 100")
+	o := pageOptions{profile: newProfile(t)}
+
+	tab := ann.openRoom(room, o)
+	tab.openMenu("price is 100", "Edit")
+	setOffline(t, tab, true)
+	tab.fill(composerField, "price is 999")
+	tab.sees(".row:has(.note)", "price is 999")
+	tab.screenshot("changes-edit")
+	tab.click(".row .note button", "Cancel")
+	tab.hasTyped("price is 999")
+	tab.sees(".row", "price is 100")
+
+	tab.fill(composerField, "price is 120")
+	tab.hasTyped("")
+	tab.fill(composerField, "written offline")
+	tab.sees(".row.late", "written offline")
+	assert.NoError(t, chromedp.Cancel(tab)) // closes the tab
+
+	ben.send(room, "meanwhile")
+	list := ann.open(`<chat-room-list></chat-room-list>`, o)
+	ben.receives(to, "written offline")
+	assert.Equal(t, 1, ben.receives(to, "price is 120").Revision)
+	assert.Equal(t, 1, must.Get(ann.Room(t.Context(), room.ID)).Unread)
+	list.waitFor(`((m) => !m.changes.length && !m.rooms[0].outgoing.length && m.unread === 1)(ui.session.mirror)`)
+}
+
 // TestChanges_Tabs: the messages of two tabs without a network keep their order.
 // One of them is withdrawn, and returns to the field.
 func TestChanges_Tabs(t *testing.T) {
@@ -93,7 +127,7 @@ func TestChanges_Tabs(t *testing.T) {
 	for i, text := range []string{"A", "B", "C", "wrong room"} {
 		tab := tabs[i%2]
 		tab.run(`ui.session.mirror.send(%q, { text: %q })`, room.ID, text)
-		tabs[1-i%2].waitFor(storedTexts+`.match(/"%s\\+"/)`, text)
+		tabs[1-i%2].waitFor(storedTexts+`.includes('"%s"')`, text)
 	}
 	tabs[1].sees(".row.late:last-child", "wrong room")
 	tabs[1].screenshot("changes-withdraw")

@@ -93,11 +93,12 @@ func TestDrafts(t *testing.T) {
 	  ui.session.mirror.send(%q, { text: "too long ".repeat(2000) })`, room.ID)
 	tab.sees(".failed", "too long")
 	tab.expect(fmt.Sprintf(`(() => {
+	  const warns = () => !dispatchEvent(new Event("beforeunload", { cancelable: true }));
+	  const whileFull = warns();
 	  Storage.prototype.setItem = setItem;
 	  dispatchEvent(new StorageEvent("storage", { key: "cart" }));
-	  const warns = !dispatchEvent(new Event("beforeunload", { cancelable: true }));
-	  return [ui.session.mirror.get(%q).outgoing.length, warns];
-	})()`, room.ID), "1,true")
+	  return [ui.session.mirror.get(%q).outgoing.length, whileFull, warns()];
+	})()`, room.ID), "1,true,false")
 
 	tab.typeText(" secret")
 	tab.run(`await ui.session.logOut()`)

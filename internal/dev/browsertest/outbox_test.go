@@ -135,6 +135,8 @@ func TestOutbox_Phone(t *testing.T) {
 	tab.tap(".row.pending:has(.file) button", "Cancel")
 	tab.misses(".row", "wrong file")
 	tab.waitFor(`$("chat-composer textarea").value === "wrong file"`)
+	tab.sees("chat-composer .uploads", "mistake.pdf")
+	tab.tap("chat-composer .uploads button", "")
 	tab.storesFiles(1)
 	tab.sendByTouch("", "can I return it?")
 	tab.sees(".row.late", "can I return it?")

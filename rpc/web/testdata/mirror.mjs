@@ -176,7 +176,12 @@ async function testBadge() {
 async function testSharedStorage() {
   const key = await createRoom("tabs");
   const items = new Map();
-  const storage = { getItem: (k) => items.get(k), setItem: (k, text) => items.set(k, text) };
+  const storage = {
+    keys: () => items.keys(),
+    getItem: (k) => items.get(k),
+    setItem: (k, text) => items.set(k, text),
+    removeItem: (k) => items.delete(k),
+  };
   const withoutSend = (url, init) => (url.endsWith("/Send") ? Promise.reject(new TypeError("offline")) : fetch(url, init));
   const tabs = [];
   for (const client of [ada, connect("ada", { fetch: withoutSend }), connect("ada", { fetch: withoutSend })])

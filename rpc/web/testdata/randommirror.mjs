@@ -157,16 +157,24 @@ class Tab {
   async act(rnd) {
     const { mirror } = this;
     const r = rnd.pick([...mirror.rooms, ...mirror.threads]);
-    const verb = rnd.pick(["open", "loadEarlier", "loadLater", "loadAround", "loadNewest", "markRead", "send"]);
+    const verb = rnd.pick(["open", "loadEarlier", "loadLater", "loadAround", "loadNewest", "markRead", "send", "edit"]);
     const seq = BigInt(1 + rnd.below(Number(r?.room.lastSeq ?? 0)));
     if (!r || r.room.role < MemberRole.READER) return;
 
     log(this.name, verb, r.key, `seq=${seq}`);
-    if (verb === "send") return mirror.send(r.key, { text: `mine ${rnd.below(1e6)}` });
+    const text = `mine ${rnd.below(1e6)}`;
+    if (verb === "send") return mirror.send(r.key, { text });
+    if (verb === "edit") return this.#edit(r, text);
     if (verb !== "open") return mirror[verb](r.key, seq);
     this.#unwatch?.();
     this.#unwatch = mirror.watch(r.key);
     await mirror.loadEarlier(r.key);
+  }
+
+  #edit(r, text) {
+    const { mirror } = this;
+    const m = mirror.withChanges(r).messages.findLast((m) => m.sender === mirror.user);
+    if (m) void mirror.change({ kind: "edit", roomId: m.roomId, seq: m.seq, revision: m.revision, text });
   }
 }
 
@@ -199,6 +207,8 @@ async function compare({ name, mirror }) {
 
   const u = users[mirror.user];
   equal(mirror.state, "live", `state after ${mirror.error}`);
+  equal(mirror.changes.filter((c) => !c.error).length, 0, "waiting changes");
+  equal(mirror.unread, Number((await u.rooms.getUnreadCount({})).unread), "badge before all rooms are loaded");
   while (mirror.hasMoreRooms) await mirror.loadRooms();
   const [rooms, threads, { users: blocked }, { unread }] = await Promise.all([
     listAll(u.rooms.listRooms, "rooms"),

@@ -7,12 +7,13 @@ import { Code, ConnectError } from "@connectrpc/connect";
 import { ChatError, reason, toFailure } from "../client/base/errors.ts";
 import { createOperationId, operationTime } from "../client/base/operation.ts";
 import { Visibility } from "../client/base/visibility.ts";
-import { ChangeQueue } from "../client/store/changequeue.ts";
 import { createMirroredRoom } from "../client/store/mirroredroom.ts";
 import { Operation, rejectionOf } from "../client/store/operation.ts";
 import { Outbox } from "../client/store/outbox.ts";
+import { clearStorage } from "../client/store/storedoperation.ts";
 import { TaskQueue } from "../client/store/tasks.ts";
 import { ErrorInfoSchema } from "../gen/google/rpc/error_details_pb.ts";
+import { OperationOutcome } from "../gen/raftchat/v1/account_pb.ts";
 import { MessageSchema } from "../gen/raftchat/v1/message_pb.ts";
 import { NotificationSettingsSchema, RoomSchema } from "../gen/raftchat/v1/room_pb.ts";
 
@@ -35,6 +36,7 @@ class Cluster {
   messages = [];
   settings = create(NotificationSettingsSchema);
   effects = []; // the operation IDs that have taken effect
+  edits = [];
   #operations = new Map();
 
   #once(request, apply) {
@@ -48,6 +50,13 @@ class Cluster {
     const first = this.#operations.get(id);
     if (first.request !== hash(request)) throw new ChatError("OPERATION_MISMATCH", "mismatch");
     return first.result;
+  }
+
+  #outcome(id) {
+    const known = this.#operations.get(id);
+    if (operationTime(id) < Date.now() - day) return { outcome: OperationOutcome.FORGOTTEN };
+    if (!known) return { outcome: OperationOutcome.OPEN };
+    return known.result ? { outcome: OperationOutcome.DONE, ...known.result } : { outcome: OperationOutcome.CANCELED };
   }
 
   #change(request, seq, change) {
@@ -76,7 +85,17 @@ class Cluster {
 
   methods = {
     send: (r) => this.#once(r, () => this.post(r.text)),
-    updateAccount: (r) => this.#once(r, () => {}),
+    getOperation: ({ id }) => this.#outcome(id),
+    cancelOperation: ({ id }) => {
+      if (!this.#operations.has(id)) this.#operations.set(id, {});
+      return this.#outcome(id);
+    },
+    updateMessage: (r) =>
+      this.#change(r, r.seq, ({ revision }) => {
+        if (revision !== r.revision) throw new ChatError("REVISION_CHANGED", "edited");
+        this.edits.push(r.text);
+        return { text: r.text, revision: revision + 1 };
+      }),
     deleteMessages: (r) => this.#change(r, r.seqs[0], () => ({ deleteTime: timestampFromMs(Date.now()) })),
     pinMessage: (r) => this.#change(r, r.seq, () => ({ pinTime: r.remove ? undefined : timestampFromMs(Date.now()) })),
     react: (r) =>
@@ -93,14 +112,18 @@ class Cluster {
     },
     getRoom: () => ({ room: this.room }),
     batchGetMessages: (r) => ({ messages: [this.messages[Number(r.seqs[0]) - 1]] }),
-    listMessages: () => ({ messages: this.messages.filter((m) => !m.isHidden).toReversed() }),
   };
 }
 
 /** Device has a storage for its tabs. Its calls wait in calls until the test ends them. */
 class Device {
   items = new Map();
-  storage = { getItem: (key) => this.items.get(key), setItem: (key, text) => this.items.set(key, text) };
+  storage = {
+    keys: () => this.items.keys(),
+    getItem: (key) => this.items.get(key),
+    setItem: (key, text) => this.items.set(key, text),
+    removeItem: (key) => this.items.delete(key),
+  };
   calls = [];
   tabs = [];
 
@@ -126,18 +149,26 @@ class Device {
 
     const newOperationId = () => createOperationId(Date.now());
     const client = { newOperationId, messages: service, rooms: service, accounts: service };
-    const o = { user: "ann", storage, signal: closed.signal, visibility: new Visibility(), onChange() {} };
+    const o = { user: "ann", storage, signal: closed.signal, visibility: new Visibility() };
     const getRoom = () => ({ ...createMirroredRoom(cluster.room), messages: cluster.messages });
-    const queue = new ChangeQueue({ ...o, client, getRoom, onRoom() {}, tasks: new TaskQueue(closed.signal) });
-    const outbox = new Outbox(client, { ...o, onWithdraw: (w) => queue.add(w) });
-    queue.enterCluster("c");
-    outbox.restore();
+    const listener = { onRoom() {}, onOutgoing() {}, onChanges() {} };
+    const outbox = new Outbox({ ...o, ...listener, client, getRoom, tasks: new TaskQueue(closed.signal) });
+    outbox.enterCluster("c");
+    outbox.adopt();
 
     const kill = () => {
       closed.abort();
       this.tabs = this.tabs.filter((other) => other !== tab);
     };
-    const tab = { queue, outbox, kill };
+    const tab = {
+      outbox,
+      kill,
+      send: (text) => outbox.send(roomId, { text }, {}),
+      outgoing: () => outbox.views.outgoing(roomId),
+      changes: () => outbox.views.changes,
+      failures: () => [...tab.outgoing(), ...tab.changes()].map(({ error }) => reason(error)),
+      sync: () => outbox.enterCluster("c"), // as an event of the storage does
+    };
     this.tabs.push(tab);
     return tab;
   }
@@ -188,39 +219,56 @@ function createRandom(seed) {
   };
 }
 
-/** runRandom lets a user act on two devices, while calls are lost and tabs are killed. */
+/**
+ * runRandom lets a user act on two devices, while calls are lost, tabs are killed,
+ * and tabs miss the events of the storage.
+ */
 async function runRandom(t, seed) {
   const random = createRandom(seed);
   const cluster = new Cluster();
   cluster.post("first");
-  // Each device has a reaction and a setting of its own, whose last values must win.
+  cluster.post("second");
+  // Each device has a reaction, a setting and a message of its own, whose last values must win.
   const devices = [
-    Object.assign(new Device(cluster), { key: "👍", field: "favorite", texts: [], hasReacted: false, value: false }),
-    Object.assign(new Device(cluster), { key: "🎉", field: "level", texts: [], hasReacted: false, value: 0 }),
+    Object.assign(new Device(cluster), { key: "👍", field: "favorite", value: false, seq: 1n }),
+    Object.assign(new Device(cluster), { key: "🎉", field: "level", value: 0, seq: 2n }),
   ];
+  for (const d of devices) Object.assign(d, { texts: [], hasReacted: false, edits: [], canceled: new Map() });
   const [favorite] = devices;
 
-  for (let step = 0; step < 120; step++) {
+  for (let step = 0; step < 160; step++) {
     const d = devices[random(2)];
     const tab = d.tabs[random(3)] ?? d.openTab();
-    const action = random(12);
+    const action = random(16);
+    const waitingEdit = tab.changes().findLast((c) => c.change.kind === "edit" && !c.error);
     if (action < 2) {
       d.texts.push(`${d.field} ${step}`);
-      tab.outbox.send(roomId, { text: d.texts.at(-1) });
-    } else if (action === 2 && tab.outbox.get(roomId).length) {
-      const m = tab.outbox.get(roomId).at(-1);
+      tab.send(d.texts.at(-1));
+    } else if (action === 2 && tab.outgoing().length) {
+      const m = tab.outgoing().at(-1);
       d.texts = d.texts.filter((text) => text !== m.request.text);
       tab.outbox.discard(m);
     } else if (action === 3) {
       d.hasReacted = !d.hasReacted;
-      const { result } = tab.queue.add({ kind: "react", roomId, seq: 1n, key: d.key, remove: !d.hasReacted });
-      const { id } = JSON.parse(d.items.get("chat changes ann")).changes.at(-1);
+      const { id, result } = tab.outbox.change({ kind: "react", roomId, seq: 1n, key: d.key, remove: !d.hasReacted });
       void result.then((isDone) => assert.ok(!isDone || cluster.effects.includes(id), `seed ${seed}: done too early`));
     } else if (action === 4 && d === favorite) {
       d.value = !d.value;
-      tab.queue.add({ kind: "settings", roomId, settings: { favorite: d.value } });
+      tab.sync();
+      tab.outbox.change({ kind: "settings", roomId, settings: { favorite: d.value } });
     } else if (action === 5) {
       tab.kill();
+    } else if (action === 6) {
+      tab.sync();
+      const shown = tab.outbox.views.preview({ ...createMirroredRoom(cluster.room), messages: cluster.messages });
+      const { revision } = shown.messages[Number(d.seq) - 1];
+      d.edits.push(`edit ${d.seq} ${step}`);
+      tab.outbox.change({ kind: "edit", roomId, seq: d.seq, revision, text: d.edits.at(-1) });
+    } else if (action === 7 && waitingEdit) {
+      d.canceled.set(waitingEdit.change.text, waitingEdit.id);
+      tab.outbox.dismiss(waitingEdit);
+    } else if (action === 8) {
+      tab.sync();
     } else if (d.calls.length) {
       await d.end(random(d.calls.length), ["", "", "request", "response"][random(4)]);
     }
@@ -231,11 +279,15 @@ async function runRandom(t, seed) {
   for (const d of devices) {
     const tab = d.openTab();
     await d.connect(t);
+    checkEdits(d, tab.changes(), `seed ${seed}`);
+    for (const failed of tab.changes().filter((c) => c.change.kind === "edit" || c.change.of))
+      tab.outbox.dismiss(failed);
+
     const got = {
       texts: cluster.texts().filter((text) => text.startsWith(d.field)),
       hasReacted: cluster.messages[0].ownReactions.includes(d.key),
       value: cluster.settings[d.field],
-      pending: [...tab.queue.list, ...tab.outbox.get(roomId)],
+      pending: [...tab.changes(), ...tab.outgoing(), ...d.items.keys()],
     };
     assert.deepEqual(
       got,
@@ -248,18 +300,39 @@ async function runRandom(t, seed) {
   assert.equal(new Set(all).size, all.length, `seed ${seed}: a message has arrived twice`);
 }
 
+/**
+ * An edit arrives once and in order, or its user gets the text back. A canceled one
+ * does not arrive, or its user learns that it was too late.
+ */
+function checkEdits({ cluster, edits, canceled }, failures, where) {
+  const arrived = cluster.edits.filter((text) => edits.includes(text));
+  assert.deepEqual(
+    arrived,
+    edits.filter((text) => arrived.includes(text)),
+    where,
+  );
+
+  for (const text of edits) {
+    const id = canceled.get(text);
+    const isTold = id
+      ? failures.some(({ change, error }) => change.id === id && reason(error) === "TOO_LATE")
+      : !failures.some(({ change, error }) => change.text === text && error);
+    assert.equal(isTold, arrived.includes(text), `${where}: ${text}`);
+  }
+}
+
 test("each change arrives once and in order, whatever is lost or killed", async (t) => {
   start(t);
   for (let seed = 1; seed <= Number(process.env.SEEDS ?? 20); seed++) await runRandom(t, seed);
 });
 
-test("after a day, a deletion is still sent, and a reaction is looked up", async (t) => {
+test("after a day, a deletion is still sent, and a reaction is not", async (t) => {
   const { cluster, device } = start(t);
   cluster.post("my PIN");
-  const { queue } = device.openTab();
-  queue.add({ kind: "react", roomId, seq: 1n, key: "👍" });
-  queue.add({ kind: "react", roomId, seq: 1n, key: "🎉" });
-  queue.add({ kind: "delete", roomId, seq: 2n });
+  const { outbox } = device.openTab();
+  outbox.change({ kind: "react", roomId, seq: 1n, key: "👍" });
+  outbox.change({ kind: "react", roomId, seq: 1n, key: "🎉" });
+  outbox.change({ kind: "delete", roomId, seq: 2n });
   await settle();
   await device.end(0, "response");
   device.quit();
@@ -268,21 +341,24 @@ test("after a day, a deletion is still sent, and a reaction is looked up", async
   const next = device.openTab();
   await device.connect(t);
   assert.deepEqual(cluster.texts(), ["first"]);
-  const failures = next.queue.list.map((c) => [c.change.key, reason(c.error)]);
-  assert.deepEqual(failures, [["🎉", "OPERATION_TOO_OLD"]]);
+  const failures = next.changes().map((c) => [c.change.key, reason(c.error)]);
+  assert.deepEqual(failures, [
+    ["👍", "UNKNOWN_OUTCOME"],
+    ["🎉", "UNKNOWN_OUTCOME"],
+  ]);
 
-  next.queue.dismiss(next.queue.list[0]);
-  assert.deepEqual(device.openTab().queue.list, []);
+  for (const failed of next.changes()) next.outbox.dismiss(failed);
+  assert.deepEqual(device.openTab().changes(), []);
 });
 
 test("a waiting change undoes no newer setting or pin of another device", async (t) => {
   const { cluster, device } = start(t);
   cluster.methods.pinMessage({ seq: 1n });
   cluster.settings = { ...cluster.settings, muteEndTime: timestampFromMs(Date.now() + day) };
-  const { queue } = device.openTab();
-  queue.add({ kind: "settings", roomId, settings: { level: 2 } });
-  queue.add({ kind: "settings", roomId, settings: { muteEndTime: undefined } });
-  queue.add({ kind: "pin", roomId, seq: 1n, remove: true });
+  const { outbox } = device.openTab();
+  outbox.change({ kind: "settings", roomId, settings: { level: 2 } });
+  outbox.change({ kind: "settings", roomId, settings: { muteEndTime: undefined } });
+  outbox.change({ kind: "pin", roomId, seq: 1n, remove: true });
   device.quit();
 
   t.mock.timers.tick(60_000);
@@ -293,49 +369,71 @@ test("a waiting change undoes no newer setting or pin of another device", async 
 
   const { level, favorite, muteEndTime } = cluster.settings;
   assert.deepEqual([level, favorite, muteEndTime, !!cluster.messages[0].pinTime], [3, true, undefined, true]);
-  const reasons = next.queue.list.map((c) => reason(c.error));
+  const reasons = next.changes().map((c) => reason(c.error));
   assert.deepEqual(reasons, ["CHANGED_ELSEWHERE", "CHANGED_ELSEWHERE"]);
 });
 
-test("a message whose response was lost yesterday is looked up", async (t) => {
-  for (const [lost, isDeleted, want] of [
-    ["response", false, []],
-    ["response", true, ["UNKNOWN_OUTCOME"]],
-    ["request", false, ["OPERATION_TOO_OLD"]],
-  ]) {
+test("a message that the cluster has forgotten is not sent again, and may have arrived", async (t) => {
+  for (const lost of ["request", "response"]) {
     const { cluster, device } = start(t);
-    device.openTab().outbox.send(roomId, { text: "hello" });
+    device.openTab().send("hello");
     await device.end(0, lost);
     device.quit();
-    if (isDeleted) cluster.methods.deleteMessages({ seqs: [2n] });
 
     t.mock.timers.tick(2 * day);
-    const { outbox } = device.openTab();
+    const tab = device.openTab();
     await device.connect(t);
-    const reasons = outbox.get(roomId).map((m) => reason(m.error));
-    assert.deepEqual(reasons, want);
+    assert.deepEqual([tab.failures(), cluster.messages.length], [["UNKNOWN_OUTCOME"], lost === "request" ? 1 : 2]);
     t.mock.timers.reset();
   }
 });
 
-test("a message that the previous release has stored is sent once", async (t) => {
-  const { cluster, device } = start(t);
-  const id = createOperationId(Date.now());
-  const json = JSON.stringify({ operationId: id, target: { roomId }, text: "old" });
-  device.items.set("chat outgoing ann", JSON.stringify([{ id, json, time: Date.now(), isLeft: true }]));
-  device.openTab();
-  device.openTab();
-  await device.connect(t);
-  assert.deepEqual(cluster.texts(), ["first", "old"]);
+test("what the previous release has stored is sent or shown once, also if the storage is full", async (t) => {
+  for (const isFull of [false, true]) {
+    const { cluster, device } = start(t);
+    const [waiting, failed, withdrawn, ended, ...ids] = Array.from({ length: 8 }, () => createOperationId(Date.now()));
+    const request = (operationId, text) => ({ operationId, target: { roomId }, text });
+    const message = (id, text) => ({ id, json: JSON.stringify(request(id, text)), time: Date.now() });
+    const change = (order, c) => ({ id: ids[order], time: Date.now() - order, order, change: { roomId, ...c } });
+    const reaction = { kind: "react", seq: { bigint: "1" }, key: "👍" };
+
+    cluster.methods.send({ operationId: withdrawn, text: "withdrawn" });
+    const rejection = { reason: "LIMIT", message: "", metadata: {} };
+    const outgoing = [
+      { id: ended, time: 0 },
+      message(waiting, "old"),
+      { ...message(failed, "failed"), rejection },
+      null,
+    ];
+    const changes = [
+      change(0, { ...reaction, remove: true }),
+      change(1, reaction),
+      change(2, { kind: "withdraw", request: request(withdrawn, "withdrawn") }),
+      change(3, { ...reaction, key: "🎉" }),
+    ];
+    device.items.set("chat outgoing ann", JSON.stringify(outgoing));
+    device.items.set("chat changes ann", JSON.stringify({ changes, ended: [[ids[3], false]] }));
+
+    const storage = { ...device.storage, ...(isFull && { setItem: assert.fail }) };
+    const [, tab] = [device.openTab(storage), device.openTab(storage)];
+    await device.connect(t);
+    assert.deepEqual([cluster.texts(), cluster.messages[0].ownReactions], [["first", "old"], ["👍"]]);
+    assert.deepEqual(tab.failures(), ["LIMIT"]);
+
+    tab.outbox.discard(tab.outgoing()[0]);
+    assert.deepEqual([...device.items.keys()], []);
+    t.mock.timers.reset();
+  }
 });
 
 test("a message from before the storage had its key outlasts the page", async (t) => {
   const { cluster, device } = start(t);
-  const storage = { getItem: () => null, setItem() {} };
-  const { outbox } = device.openTab(storage);
-  outbox.send(roomId, { text: "early" });
+  const storage = { keys: () => [], getItem: () => null, setItem() {}, removeItem() {} };
+  const tab = device.openTab(storage);
+  tab.send("early");
+  assert.ok(tab.outbox.isAtRisk);
   Object.assign(storage, device.storage);
-  outbox.enterCluster("c");
+  tab.outbox.adopt();
   device.quit();
 
   device.openTab();
@@ -346,18 +444,73 @@ test("a message from before the storage had its key outlasts the page", async (t
 test("changes are sent although the storage is full, forbidden or corrupt", async (t) => {
   const { cluster, device } = start(t);
   const fail = () => assert.fail("no storage");
+  const keys = () => ["chat operation ann x"];
   const storages = [
-    { getItem: () => null, setItem: fail },
-    { getItem: fail, setItem: fail },
-    { getItem: () => "{", setItem() {} },
-    { getItem: () => `{"changes":[null,{"id":"x"}],"ended":[1]}`, setItem() {} },
+    { keys, getItem: () => null, setItem: fail, removeItem() {} },
+    { keys: fail, getItem: fail, setItem: fail, removeItem: fail },
+    { keys, getItem: () => "{", setItem() {}, removeItem() {} },
+    { keys, getItem: () => `{"id":"x","changes":[null,{"id":"x"}],"ended":[1]}`, setItem() {}, removeItem() {} },
   ];
   for (const [i, storage] of storages.entries()) {
-    const { result } = device.openTab(storage).queue.add({ kind: "react", roomId, seq: 1n, key: `${i}` });
+    const { result } = device.openTab(storage).outbox.change({ kind: "react", roomId, seq: 1n, key: `${i}` });
     await device.connect(t);
     assert.ok(await result);
   }
   assert.deepEqual(cluster.messages[0].ownReactions, ["0", "1", "2", "3"]);
+  assert.throws(() => device.openTab({ getItem() {}, setItem() {} }), /keys and removeItem/);
+});
+
+test("a waiting message outlasts a page that clears its storage, but not a logout", async (t) => {
+  const { cluster, device } = start(t);
+  const tab = device.openTab();
+  tab.send("kept");
+  device.items.clear();
+  device.calls = [];
+  tab.sync();
+  await device.connect(t);
+  assert.deepEqual(cluster.texts(), ["first", "kept"]);
+
+  tab.send("secret");
+  device.items.set("chat operation anna x", "of another user");
+  device.quit();
+  clearStorage(device.storage, "ann");
+  assert.deepEqual([...device.items.values()], ["of another user"]);
+});
+
+test("a delayed request cannot send what the user has seen fail", async (t) => {
+  const { cluster, device } = start(t);
+  const tab = device.openTab();
+  tab.send("hello");
+  const [delayed] = device.calls;
+  await device.end(0, "request");
+  t.mock.timers.tick(1000);
+  await settle();
+  device.calls.shift().reject(new ChatError("SLOW_DOWN", ""));
+  await device.connect(t);
+
+  assert.throws(delayed.run, { reason: "OPERATION_MISMATCH" });
+  assert.deepEqual([tab.failures(), cluster.texts()], [["SLOW_DOWN"], ["first"]]);
+});
+
+test("the event of an own message waits for its receipt, and for no other", async (t) => {
+  for (const [lost, left] of [
+    ["response", 0],
+    ["request", 1],
+  ]) {
+    const { device } = start(t);
+    const tab = device.openTab();
+    tab.send("first"); // the text of another message
+    await device.end(0, lost);
+    device.calls = [];
+
+    const waited = tab.outbox.awaitReceipt(roomId);
+    t.mock.timers.tick(300);
+    await settle();
+    await device.end();
+    await waited;
+    assert.equal(tab.outgoing().length, left);
+    t.mock.timers.reset();
+  }
 });
 
 test("an operation keeps its ID until it is rejected, and knows when a cancel is too late", async () => {
@@ -367,12 +520,13 @@ test("an operation keeps its ID until it is rejected, and knows when a cancel is
     ids.push(request.operationId);
     throw new ChatError(reasons.shift(), "");
   };
-  const client = { transport: { unary }, newOperationId: () => `id${ids.length}` };
+  const cancelOperation = async ({ id }) => ids.push(`cancel ${id}`);
+  const client = { transport: { unary }, accounts: { cancelOperation }, newOperationId: () => `id${ids.length}` };
 
   const op = new Operation(client);
   for (let i = 0; i < 4; i++) await assert.rejects(op.rooms.createRoom({ name: "team" }));
-  assert.deepEqual(ids, ["id0", "id0", "id0", "id3"]);
   assert.equal(op.cancel(), true);
+  assert.deepEqual(ids, ["id0", "id0", "id0", "id3", "cancel id3"]);
   await assert.rejects(op.rooms.createRoom({ name: "other" }), { name: "AbortError" });
   assert.equal(new Operation(client).cancel(), false);
 });
@@ -384,7 +538,8 @@ test("an operation keeps its ID if a rejection says nothing about a lost attempt
       ids.push(request.operationId);
       throw ids.length === 1 ? new ChatError("UNKNOWN_OUTCOME", "") : rejection;
     };
-    const op = new Operation({ transport: { unary }, newOperationId: () => `id${ids.length}` });
+    const accounts = { cancelOperation: async () => {} };
+    const op = new Operation({ transport: { unary }, accounts, newOperationId: () => `id${ids.length}` });
     const attempt = (request) => op.rooms.createRoom(request).catch((err) => err);
 
     await attempt({});
@@ -397,128 +552,54 @@ test("an operation keeps its ID if a rejection says nothing about a lost attempt
   }
 });
 
-test("a lookup is misled neither by a changed text nor by a message with other data", async (t) => {
-  for (const [draft, lost] of [
-    [{ text: "card 4111" }, "response"],
-    [{ text: "Offer", data: `{"price":5}` }, "request"],
+test("a rejected retry says nothing about a message that has arrived", async (t) => {
+  for (const [canAsk, want] of [
+    [true, []],
+    [false, ["UNKNOWN_OUTCOME"]],
   ]) {
     const { cluster, device } = start(t);
-    device.openTab().outbox.send(roomId, draft);
-    t.mock.timers.tick(100);
-    await device.end(0, lost);
-    device.quit();
-    if (lost === "response") cluster.messages[1].text = "card [removed]";
-    else cluster.post("Offer");
-
-    t.mock.timers.tick(2 * day);
-    const { outbox } = device.openTab();
+    if (!canAsk) cluster.methods.cancelOperation = () => assert.ifError(deny());
+    const tab = device.openTab();
+    tab.send("hello");
+    await device.end(0, "response");
+    t.mock.timers.tick(1000);
+    await settle();
+    device.calls.shift().reject(deny());
     await device.connect(t);
-    const reasons = outbox.get(roomId).map((m) => reason(m.error));
-    assert.deepEqual(reasons, ["UNKNOWN_OUTCOME"]);
+    assert.deepEqual(tab.failures(), want);
     t.mock.timers.reset();
   }
 });
 
-test("a message is looked up if the application denies its retry", async (t) => {
-  const { device } = start(t);
-  const { outbox } = device.openTab();
-  outbox.send(roomId, { text: "hello" });
-  await device.end(0, "response");
-  device.calls.shift().reject(deny());
-  await device.connect(t);
-  assert.deepEqual(outbox.get(roomId), []);
-});
-
-test("two tabs stop writing after an old failure is dismissed", async (t) => {
-  const { device } = start(t);
-  const [a, b] = [device.openTab().queue, device.openTab().queue];
-  a.add({ kind: "react", roomId, seq: 1n, key: "👍" });
-  await settle();
-  device.calls.shift().reject(new ChatError("LIMIT", "too many reactions"));
-  await settle();
-  for (let i = 0; i < 110; i++) {
-    t.mock.timers.tick(1);
-    a.add({ kind: "pin", roomId, seq: 1n });
-  }
-  await device.connect(t);
-
-  // In a browser, each write makes the other tab read the journal.
-  b.enterCluster("c");
-  a.dismiss(a.list[0]);
-  b.enterCluster("c");
-  const setItem = t.mock.method(device.storage, "setItem");
-  for (const queue of [a, b, a, b]) queue.enterCluster("c");
-  assert.equal(setItem.mock.callCount(), 0);
-  assert.deepEqual([a.list, b.list], [[], []]);
-});
-
-test("a message is withdrawn although the application denies UpdateAccount", async (t) => {
+test("a withdrawal waits for a node that knows it, and spares a later message with the same text", async (t) => {
   for (const lost of ["request", "response"]) {
-    for (const rejection of [new ChatError("NOT_ALLOWED", "no profiles"), deny()]) {
-      const { cluster, device } = start(t);
-      cluster.methods.updateAccount = () => {
-        throw rejection;
-      };
-      const { outbox, queue } = device.openTab();
-      outbox.send(roomId, { text: "wrong room" });
-      await device.end(0, lost);
-      device.calls = [];
-      outbox.discard(outbox.get(roomId)[0]);
-      await device.connect(t);
+    const { cluster, device } = start(t);
+    const tab = device.openTab();
+    tab.send("again");
+    await device.end(0, lost);
+    device.calls = [];
+    tab.outbox.discard(tab.outgoing()[0]);
+    await settle();
+    device.calls.shift().reject(new ChatError("UNIMPLEMENTED", ""));
+    tab.send("again");
+    await device.connect(t);
 
-      assert.deepEqual([cluster.texts(), queue.list], [["first"], []]);
-      assert.equal(cluster.messages.length, lost === "request" ? 1 : 2);
-      t.mock.timers.reset();
-    }
+    assert.deepEqual([cluster.texts(), tab.changes()], [["first", "again"], []]);
+    t.mock.timers.reset();
   }
-});
-
-test("a withdrawal without UpdateAccount spares a later message with the same text", async (t) => {
-  const { cluster, device } = start(t);
-  cluster.methods.updateAccount = () => {
-    throw deny();
-  };
-  const { outbox } = device.openTab();
-  outbox.send(roomId, { text: "again" });
-  device.calls = [];
-  outbox.discard(outbox.get(roomId)[0]);
-  outbox.send(roomId, { text: "again" });
-  await device.connect(t);
-
-  assert.deepEqual(cluster.texts(), ["first", "again"]);
 });
 
 test("a waiting mute replaces one that has expired meanwhile", async (t) => {
   const { cluster, device } = start(t);
   cluster.settings = { ...cluster.settings, muteEndTime: timestampFromMs(Date.now() + 60_000) };
   const muteEndTime = timestampFromMs(Date.now() + day);
-  device.openTab().queue.add({ kind: "settings", roomId, settings: { muteEndTime } });
+  device.openTab().outbox.change({ kind: "settings", roomId, settings: { muteEndTime } });
   device.quit();
 
   t.mock.timers.tick(120_000);
-  const { queue } = device.openTab();
+  const { outbox } = device.openTab();
   await device.connect(t);
-  assert.deepEqual([queue.list, cluster.settings.muteEndTime], [[], muteEndTime]);
-});
-
-test("a message that was hidden before its lookup is not reported as not sent", async (t) => {
-  for (const hasLater of [false, true]) {
-    const { cluster, device } = start(t);
-    t.mock.timers.tick(60_000);
-    device.openTab().outbox.send(roomId, { text: "hello" });
-    await device.end(0, "response");
-    device.quit();
-    cluster.messages[1].isHidden = true;
-    if (hasLater) cluster.post("from ben");
-    if (hasLater) cluster.messages[2].sender = "ben";
-
-    t.mock.timers.tick(2 * day);
-    const { outbox } = device.openTab();
-    await device.connect(t);
-    const reasons = outbox.get(roomId).map((m) => reason(m.error));
-    assert.deepEqual(reasons, ["UNKNOWN_OUTCOME"]);
-    t.mock.timers.reset();
-  }
+  assert.deepEqual([outbox.views.changes, cluster.settings.muteEndTime], [[], muteEndTime]);
 });
 
 test("an operation that returns to an earlier value makes a new change", async () => {

@@ -90,8 +90,8 @@ test("a page whose key comes late keeps the old texts, and stores the new ones",
   isFailing = false;
   await until(mirror, () => mirror.account);
   assert.deepEqual([draftOf("1").typed.text, readDraft(store, "1").typed.text], ["new\nold", "new\nold"]);
-  assert.match(store.getItem("chat outgoing ann"), /unsent/);
-  assert.match(store.getItem("chat changes ann"), /👍/);
+  const operations = store.keys().filter((name) => name.startsWith("chat operation ann "));
+  assert.match(operations.map((name) => store.getItem(name)).join(), /unsent.*👍/);
 });
 
 test("an edit from before a late key keeps the text of a stored edit", { timeout: 10_000 }, async (t) => {

@@ -1,6 +1,5 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Badge } from "../client/store/badge.ts";
 import { Pacer } from "../client/store/pacer.ts";
 import { ProfileCache } from "../client/store/profiles.ts";
 import { DrawLimiter } from "../ui/core/events.ts";
@@ -111,20 +110,6 @@ test("ever new senders displace only the profiles that nothing shows", (t) => {
   }
   assert.ok(cache.get("held", true));
   assert.ok(senders.filter((sender) => cache.get(sender, true)).length < 2100);
-});
-
-test("a badge whose count is never stable follows the pace of a large room", async (t) => {
-  const room = { members: 500n, unreadMentions: 0n };
-  const store = { rooms: [{ key: "large", room }], threads: [], isLarge, get() {}, notify() {} };
-  const getUnreadCount = t.mock.fn(async () => ({ unread: room.unreadMentions++ }));
-  const options = { pacer: createPacer(t), ownMarkers: { sendForBadge() {} } };
-  new Badge({ rooms: { getUnreadCount } }, store, new AbortController().signal, options).count(true);
-
-  for (let second = 0; second < 100; second++) {
-    t.mock.timers.tick(1000);
-    await settle();
-  }
-  assert.equal(getUnreadCount.mock.callCount(), 8); // five at the start, and three periods
 });
 
 test("the events of a large room share drawings, and others do not wait", async (t) => {

@@ -31,7 +31,7 @@ function openRoom(pattern, collapsesRuns = true) {
     return { messages: rest.splice(0, pageSize), nextPageToken: rest.length ? "more" : "" };
   };
 
-  const outbox = { get: () => [], removeArrived() {} };
+  const outbox = { outgoing: () => [], awaitReceipt() {} };
   const store = new RoomStore("ann", outbox, () => {}, collapsesRuns);
   const loader = new MessageLoader({ messages: { listMessages } }, store, new TaskQueue(), { outbox, recent: 50 });
   store.setRoom({ id: key, role: MemberRole.MEMBER, readSeq: 0n, lastSeq: all.at(-1).seq, lastMessage: all.at(-1) });

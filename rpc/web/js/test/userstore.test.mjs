@@ -66,10 +66,10 @@ test("plain texts are taken over, wherever the storage fills up or the tab is ki
     for (let writes = 0; writes < 6; writes++) {
       writesLeft = Infinity;
       removeTexts("");
-      open(key).setItem("outbox", `[{"id":"a"}]`);
+      open(key).setItem("draft a", `{"time":0.5}`);
       plainTexts("ann").setItem("outbox", `[{"id":"b"}]`);
       plainTexts("ann").setItem("draft a", `{"time":1}`);
-      const want = { outbox: `[{"id":"a"},{"id":"b"}]`, "draft a": `{"time":1}` };
+      const want = { outbox: `[{"id":"b"}]`, "draft a": `{"time":1}` };
 
       writesLeft = writes;
       isKilled = kills;
@@ -80,6 +80,16 @@ test("plain texts are taken over, wherever the storage fills up or the tab is ki
       assert.deepEqual([readAll(open(key)), readAll(open())], [want, {}]);
     }
   }
+});
+
+test("a plain list waits until the encrypted list with its name is gone", () => {
+  open(key).setItem("outbox", `["encrypted"]`);
+  plainTexts("ann").setItem("outbox", `["plain"]`);
+  const store = open(key);
+  assert.deepEqual(readAll(store), { outbox: `["encrypted"]` });
+
+  store.removeItem("outbox");
+  assert.deepEqual([readAll(open(key)), readAll(open())], [{ outbox: `["plain"]` }, {}]);
 });
 
 test("the texts follow a key that a restore has changed", () => {

@@ -1,57 +1,65 @@
 // This file turns a stored change into calls. Any tab may repeat them at any
 // time, so each function must be safe after an earlier run has got part way.
-import { create, fromJson } from "@bufbuild/protobuf";
+import { create } from "@bufbuild/protobuf";
 import type { CallOptions } from "@connectrpc/connect";
-import { SendRequestSchema } from "../../gen/raftchat/v1/message_pb.ts";
+import { OperationOutcome } from "../../gen/raftchat/v1/account_pb.ts";
 import { NotificationSettingsSchema, type Room } from "../../gen/raftchat/v1/room_pb.ts";
 import type { Client } from "../api/client.ts";
-import { ChatError, mayPrecedeLog, reason, retryable } from "../base/errors.ts";
+import { lookUpMentions } from "../api/mention.ts";
+import { ChatError, reason } from "../base/errors.ts";
 import { atCheckpoint } from "../transport/checkpoint.ts";
-import { findSent } from "./calls.ts";
-import { describePin, describeSettings, expireMute, previewMessage } from "./changes.ts";
-import type { Base, MessageChange, SettingsChange, Withdrawal } from "./changes.ts";
-import type { StoredChange } from "./changestorage.ts";
+import { describePin, describeSettings, expireMute } from "./changes.ts";
+import type { Base, Change, Edit, MessageChange, SettingsChange, Withdrawal } from "./changes.ts";
+import type { Journal } from "./journal.ts";
+import type { UploadFunction } from "./outboxfiles.ts";
+import type { StoredOperation } from "./storedoperation.ts";
 import type { TaskQueue } from "./tasks.ts";
 
-/** Sender has what the calls of a change need. */
+/** Sender has what the calls of an operation need. */
 export interface Sender {
   client: Client;
-  user: string;
+  journal: Journal<StoredOperation>;
   signal: AbortSignal;
   tasks: TaskQueue;
+  upload?: UploadFunction;
+  completeText?: (text: string) => Promise<string>;
 
   /** onRoom receives a room that a call has returned, in the task of that call. */
   onRoom: (room: Room) => void;
 }
 
 /** sendChange returns when the cluster has a change. */
-export async function sendChange(s: Sender, stored: StoredChange) {
-  const { change } = stored;
-  const o = { ...atCheckpoint(stored.checkpoint), signal: s.signal };
-  if (change.kind === "withdraw") return withdraw(s, stored, change, o);
-  if (change.kind === "settings") return s.tasks.run(() => sendSettings(s, stored, change, o));
+export async function sendChange(s: Sender, op: StoredOperation<Change | Withdrawal>): Promise<void> {
+  const { id, change } = op;
+  const o = { ...atCheckpoint(op.checkpoint), signal: s.signal };
+  if (change.kind === "withdraw") return withdraw(s, id, change, o);
+  if (change.kind === "edit") return sendEdit(s, id, change, o);
+  if (change.kind === "settings") return s.tasks.run(() => sendSettings(s, op, change, o));
 
   try {
-    if (stored.base) checkBase(stored.base, describePin(await readMessage(s, change)), { pinTime: "" });
-    await callMessages(s.client, stored.id, change, o);
+    if (op.base) checkBase(op.base, describePin(await readMessage(s, change)), { pinTime: "" });
+    await callMessages(s.client, id, change, o);
   } catch (err) {
-    // Nothing undoes a deletion, so a late one cannot replace a newer change.
+    // Nothing undoes a deletion, so a new one cannot replace a newer change.
     const isDeletion = change.kind === "delete" || change.kind === "hide";
-    if (isDeletion && reason(err) === "OPERATION_TOO_OLD") await callMessages(s.client, "", change, o);
-    else if (!mayPrecedeLog(err) || !(await hasArrived(s, change))) throw err;
+    if (!isDeletion || reason(err) !== "OPERATION_TOO_OLD") throw err;
+    await callMessages(s.client, "", change, o);
   }
 }
 
-/** hasArrived looks up whether a message shows a change. */
-async function hasArrived(s: Sender, change: MessageChange): Promise<boolean> {
-  if (change.kind === "save" || change.kind === "stop") return false;
-  try {
-    const m = await readMessage(s, change);
-    return previewMessage(m, change) === m;
-  } catch (err) {
-    if (retryable(err)) throw err;
-    return change.kind === "hide" && reason(err) === "NO_SUCH_MESSAGE";
-  }
+/** sendEdit replaces the text of a message, and keeps its files and its data. */
+async function sendEdit(s: Sender, operationId: string, edit: Edit, o: CallOptions) {
+  const { roomId, seq, revision } = edit;
+  const [{ attachments, data }, text, found] = await Promise.all([
+    readMessage(s, edit),
+    s.completeText?.(edit.text) ?? edit.text,
+    lookUpMentions(s.client, roomId, edit.text, edit.chosen),
+  ]);
+
+  const { mentions } = found;
+  const mentionsEveryone = edit.mentionsEveryone ?? found.mentionsEveryone;
+  const request = { operationId, roomId, seq, revision, text, attachments, data, mentions, mentionsEveryone };
+  await s.client.messages.updateMessage(request, o);
 }
 
 function callMessages({ messages }: Client, operationId: string, c: MessageChange, o: CallOptions) {
@@ -81,7 +89,7 @@ async function readMessage({ client, signal }: Sender, { roomId, seq }: MessageC
 }
 
 /** sendSettings names the changed settings in a mask. */
-async function sendSettings(s: Sender, stored: StoredChange, { roomId, settings }: SettingsChange, o: CallOptions) {
+async function sendSettings(s: Sender, stored: StoredOperation, { roomId, settings }: SettingsChange, o: CallOptions) {
   const { client, signal, onRoom } = s;
   const headers = { "Chat-Consistency": "linearizable" };
   const current = (await client.rooms.getRoom({ roomId }, { signal, headers })).room!;
@@ -103,7 +111,6 @@ async function sendSettings(s: Sender, stored: StoredChange, { roomId, settings 
     const request = { operationId: stored.id, roomId, notificationSettings, updateMask };
     onRoom((await client.rooms.updateNotificationSettings(request, o)).room!);
   } catch (err) {
-    if (reason(err) === "OPERATION_TOO_OLD" && fields.every((field) => present[field] === wanted[field])) return;
     if (reason(err) === "CHANGED_ELSEWHERE") onRoom(current);
     throw err;
   }
@@ -117,24 +124,12 @@ function checkBase(base: Base, present: Base, wanted: Base) {
 }
 
 /**
- * withdraw uses up the operation ID of a message with a call that changes
- * nothing. After that, no attempt of any tab can send the message. If the ID is
- * used already, the message has arrived, and withdraw deletes it. If that call
- * is denied or too late, only the room can tell.
+ * withdraw uses up the ID of an operation, after which no attempt of any tab can
+ * carry it out. It deletes a message that has arrived before.
  */
-async function withdraw({ client, user, signal }: Sender, stored: StoredChange, w: Withdrawal, o: CallOptions) {
-  const request = fromJson(SendRequestSchema, w.request);
-  try {
-    return void (await client.accounts.updateAccount({ operationId: request.operationId }, o));
-  } catch (err) {
-    if (mayPrecedeLog(err)) {
-      const { message, isCertain, hasOthers } = await findSent(client, user, request, signal);
-      if (!message && isCertain && !hasOthers) return;
-      if (!message) throw err;
-    } else if (reason(err) !== "OPERATION_MISMATCH") throw err;
-  }
-
-  // The retry returns the receipt of the attempt that has arrived.
-  const { roomId, seq } = (await client.messages.send(request, o)).receipt!;
-  await client.messages.deleteMessages({ operationId: stored.id, roomId, seqs: [seq] }, o);
+async function withdraw({ client }: Sender, operationId: string, { id, of }: Withdrawal, o: CallOptions) {
+  const { outcome, receipt } = await client.accounts.cancelOperation({ id }, o);
+  if (outcome === OperationOutcome.FORGOTTEN) throw new ChatError("OPERATION_TOO_OLD", "the outcome is forgotten");
+  if (outcome === OperationOutcome.DONE && of) throw new ChatError("TOO_LATE", "the change has already arrived");
+  if (receipt) await client.messages.deleteMessages({ operationId, roomId: receipt.roomId, seqs: [receipt.seq] }, o);
 }

@@ -14,11 +14,30 @@ export type Change = MessageChange | SettingsChange;
  * deletes it for everyone, "hide" only for the user, and "stop" ends a streamed
  * message. remove undoes a reaction, a pin or a save.
  */
-export type MessageChange = { roomId: string; seq: bigint } & (
-  | { kind: "react"; key: string; remove?: boolean }
-  | { kind: "pin" | "save"; remove?: boolean }
-  | { kind: "delete" | "hide" | "stop" }
-);
+export type MessageChange =
+  | Edit
+  | ({ roomId: string; seq: bigint } & (
+      | { kind: "react"; key: string; remove?: boolean }
+      | { kind: "pin" | "save"; remove?: boolean }
+      | { kind: "delete" | "hide" | "stop" }
+    ));
+
+/** Edit replaces the text of a message. The mirror looks up its mentions. */
+export interface Edit {
+  kind: "edit";
+  roomId: string;
+  seq: bigint;
+  text: string;
+
+  /** The Message.revision that the user has seen. Another one causes REVISION_CHANGED. */
+  revision: number;
+
+  /** The members whom the user has selected in a completion; see findMentions. */
+  chosen?: readonly { name: string; displayName?: string }[];
+
+  /** Whether the message mentions everyone. By default, the text decides. */
+  mentionsEveryone?: boolean;
+}
 
 /** SettingsChange changes some notification settings of a room or a thread. */
 export interface SettingsChange {
@@ -27,20 +46,26 @@ export interface SettingsChange {
   settings: Partial<NotificationSettings>;
 }
 
-/** Withdrawal takes back a message that may be on its way; see Mirror.discard. */
+/** Withdrawal takes back an operation that may be on its way; see Mirror.discard. */
 export interface Withdrawal {
   kind: "withdraw";
 
-  /** The MirroredRoom.key of the message. */
+  /** The MirroredRoom.key of a message, or the roomId of a change. */
   roomId: string;
 
-  /** The SendRequest, as JSON. */
-  request: JsonObject;
+  /** The operation ID, and the kind of the change unless it is a message. */
+  id: string;
+  of?: Change["kind"];
 }
 
 /** PendingChange is a change that is waiting, or has failed. */
 export interface PendingChange {
+  /** The operation ID. */
+  readonly id: string;
   readonly change: Change | Withdrawal;
+
+  /** The time at which the program has made the change. */
+  readonly time: Date;
 
   /** Why the change has failed. While it is undefined, the change is waiting. */
   readonly error?: unknown;
@@ -49,11 +74,32 @@ export interface PendingChange {
   readonly result: Promise<boolean>;
 }
 
+/** PendingEdit is a PendingChange that replaces a text. */
+export type PendingEdit = PendingChange & { readonly change: Edit };
+
+/** isEdit reports whether a pending change replaces a text. */
+export const isEdit = (pending: PendingChange): pending is PendingEdit => pending.change.kind === "edit";
+
 /**
  * Base is what the user saw when they made a change: for each field that the
  * change replaces, its value.
  */
 export type Base = Record<string, string>;
+
+/**
+ * findBase returns what a change replaces, if a later value can differ from it.
+ * shown is the room r with the waiting changes.
+ */
+export function findBase(change: Change | Withdrawal, r: MirroredRoom, shown: MirroredRoom): Base | undefined {
+  if (change.kind === "settings" && !r.room.threadRoot) {
+    return describeSettings(shown.room.notificationSettings, Object.keys(change.settings));
+  }
+
+  // Only the cluster knows the time of a pin that is still a preview.
+  if (change.kind !== "pin" || !change.remove) return;
+  const m = findMessage(r, change);
+  return m?.pinTime && m.pinTime === findMessage(shown, change)?.pinTime ? describePin(m) : undefined;
+}
 
 /** describeSettings returns the Base of some fields. An expired mute is none. */
 export function describeSettings(settings: Partial<NotificationSettings> | undefined, fields: string[]): Base {
@@ -99,13 +145,15 @@ export const findMessage = (r: MirroredRoom, { roomId, seq }: MessageChange): Me
  * previewMessage returns a message as it will be, or undefined if it will be
  * gone. It returns m itself if m has the change already.
  */
-export function previewMessage(m: Message, c: MessageChange): Message | undefined {
+function previewMessage(m: Message, c: MessageChange): Message | undefined {
   const now = timestampFromDate(new Date());
   switch (c.kind) {
     case "react":
       return m.deleteTime || hasReacted(m, c.key) === !c.remove ? m : withToggled(m, c.key);
     case "pin":
       return !!m.pinTime === !c.remove ? m : { ...m, pinTime: c.remove ? undefined : now };
+    case "edit":
+      return m.deleteTime || m.revision !== c.revision ? m : { ...m, text: c.text, revision: m.revision + 1 };
     case "delete":
       return m.deleteTime ? m : { ...m, deleteTime: now, reactions: [] };
     case "hide":

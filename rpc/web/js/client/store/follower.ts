@@ -241,7 +241,7 @@ export class ClusterFollower {
     if (this.#status.state === "loading") return;
 
     this.#setState(this.#connection);
-    if (live) this.#parts.outbox.restore(); // a tab may have closed without a connection
+    if (live) this.#parts.outbox.adopt(); // a tab may have closed without a connection
   }
 
   #readFirstPage(): Promise<FirstPage> {
@@ -284,8 +284,8 @@ export class ClusterFollower {
 
     if (this.#status.state === "loading") {
       if (this.#connection !== "lost") this.#status.error = undefined;
+      this.#parts.outbox.adopt();
       this.#setState(this.#connection);
-      this.#parts.outbox.restore();
     }
     this.#parts.store.notify();
   }
@@ -321,9 +321,7 @@ export class ClusterFollower {
 
     this.#onStorageKey!(own.storageKey);
     this.#status.account ??= own.account; // An event may have brought a newer one.
-    this.#parts.outbox.restore();
-    this.#parts.outbox.storeUnsaved();
-    this.#parts.changes.sync();
+    this.#parts.outbox.adopt();
     this.#parts.store.notify();
   }
 
@@ -346,9 +344,7 @@ export class ClusterFollower {
     this.#tracker = new CheckpointTracker(cluster);
     this.#tracker.add(this.#parts.store.listMessages());
     if (!this.#closed.signal.aborted) trackers.add(this.#tracker);
-    this.#parts.badge.expire();
     this.#parts.outbox.enterCluster(cluster);
-    this.#parts.changes.enterCluster(cluster);
   }
 
   #setError(err: unknown) {

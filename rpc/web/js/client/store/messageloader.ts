@@ -130,19 +130,28 @@ export class MessageLoader {
     const { room, messages: old, current } = this.#store.require(key);
     const first = old[0]?.seq ?? room.lastSeq;
     const span = this.#store.opened.has(key) ? Number(room.lastSeq - first) + 1 - countOmitted(old) : 0;
-    const window =
-      current && span <= maxWindowSize
-        ? await this.#readNewest(key, Math.max(span, this.#recent))
-        : await this.#readAfter(key, { messages: [], complete: false, current }, first - 1n, old.length + this.#recent);
+    const window = await this.#read(key, async () => {
+      const read =
+        current && span <= maxWindowSize
+          ? await this.#readNewest(key, Math.max(span, this.#recent))
+          : await this.#readAfter(
+              key,
+              { messages: [], complete: false, current },
+              first - 1n,
+              old.length + this.#recent,
+            );
 
-    const lastKnown = old.at(-1)?.seq ?? 0n;
-    for (const m of window.messages) if (m.seq > lastKnown) this.#outbox.removeArrived(key, m);
+      const lastKnown = old.at(-1)?.seq ?? 0n;
+      const hasOwn = read.messages.some((m) => m.seq > lastKnown && m.sender === this.#store.user);
+      if (hasOwn) await this.#outbox.awaitReceipt(key);
+      return read;
+    });
+
     this.#store.update(key, {
       ...keepOldest(window, maxWindowSize),
       // The window may have been current, and may not be so any more.
       ...(awaitsMessages(this.#store.require(key)) && { last: room.lastMessage }),
       quoted: new Map(),
-      outgoing: this.#outbox.get(key),
     });
 
     await this.#loadQuoted(key);

@@ -10,8 +10,9 @@ import { ClusterFollower } from "./follower.ts";
 import { maxSignalMembers, parseThreadKey, type MirroredRoom, type OutgoingMessage } from "./mirroredroom.ts";
 import type { MirrorOptions } from "./mirroroptions.ts";
 import { MirrorParts } from "./mirrorparts.ts";
-import type { Draft, DraftMentions } from "./outbox.ts";
+import type { Draft } from "./outbox.ts";
 import type { Profile } from "./profiles.ts";
+import type { DraftMentions } from "./sendcalls.ts";
 import { watchRoom } from "./watch.ts";
 
 /**
@@ -32,8 +33,8 @@ import { watchRoom } from "./watch.ts";
  *
  * {@link send} and {@link change} show what the user does at once, and store it
  * until the cluster has it. For a change that a dialog waits for, see Operation.
- * If the program changes something with the client, such as the text of a
- * message, the change appears in the copy through its event. The name of a
+ * If the program changes something with the client, such as the topic of a
+ * room, the change appears in the copy through its event. The name of a
  * deleted account remains in the copy until {@link profile} notices the deletion.
  *
  * After a restore of the cluster, the mirror reads everything again and keeps
@@ -113,11 +114,11 @@ export class Mirror {
 
   /**
    * The number for a badge, from 0 to 100: the unread messages about which the
-   * user wants to be told, in all active rooms and followed threads, including
-   * those that are not loaded. See RoomService.GetUnreadCount.
+   * user wants to be told, in all active rooms and followed threads; see
+   * RoomService.GetUnreadCount. Reading it adds the rooms that count to {@link rooms}.
    */
   get unread(): number {
-    return this.#parts.badge.count(this.hasMoreRooms);
+    return this.#parts.badge.count();
   }
 
   /** Whether {@link loadRooms} may find further rooms. */
@@ -373,7 +374,7 @@ export class Mirror {
   }
 
   /**
-   * change makes a change that the program shows at once, such as a reaction:
+   * change makes a change that the program shows at once, such as a reaction or an edit:
    *
    *     mirror.change({ kind: "react", roomId, seq, key: "👍" });
    *     draw(mirror.withChanges(mirror.get(roomId)));
@@ -384,20 +385,21 @@ export class Mirror {
    *
    * A change fails with CHANGED_ELSEWHERE if it would replace a setting or remove
    * a pin that the user has not seen. After 24 hours, only deletions are still
-   * sent. More than 1,000 pending changes cause the error LIMIT.
+   * sent. More than 1,000 pending changes cause the error LIMIT. Pass a checkpoint
+   * if the sequence number is older than the current one.
    */
-  change(change: Change): Promise<boolean> {
-    return this.#addChange(change).result;
+  change(change: Change, checkpoint = this.checkpoint): Promise<boolean> {
+    return this.#addChange(change, checkpoint).result;
   }
 
-  #addChange(change: Change): PendingChange {
+  #addChange(change: Change, checkpoint = this.checkpoint): PendingChange {
     const roomId = this.get(change.roomId)?.room.id || change.roomId;
 
     // A read marker clears the mark, so a pending marker has to go first.
     const marksUnread = change.kind === "settings" && change.settings.markedUnread;
     const seq = this.#parts.store.markers.get(roomId);
     const marker = marksUnread ? { seq, sent: this.#parts.ownMarkers.sendLastTime(roomId) } : undefined;
-    return this.#parts.changes.add({ ...change, roomId }, this.checkpoint, marker);
+    return this.#parts.outbox.change({ ...change, roomId }, checkpoint, marker);
   }
 
   /**
@@ -405,12 +407,12 @@ export class Mirror {
    * earlier visits. Show each failure to the user, and then {@link dismiss} it.
    */
   get changes(): readonly PendingChange[] {
-    return this.#parts.changes.list;
+    return this.#parts.outbox.views.changes;
   }
 
   /** withChanges returns a room as it will be after the waiting {@link changes}. */
   withChanges(room: MirroredRoom): MirroredRoom {
-    return this.#parts.changes.preview(room);
+    return this.#parts.outbox.views.preview(room);
   }
 
   /**
@@ -432,8 +434,26 @@ export class Mirror {
   }
 
   /** dismiss removes a change that has failed from {@link changes}. */
-  dismiss(change: PendingChange) {
-    this.#parts.changes.dismiss(change);
+  dismiss({ id }: PendingChange) {
+    const failed = this.changes.find((c) => c.id === id && c.error);
+    if (failed) this.#parts.outbox.dismiss(failed);
+  }
+
+  /**
+   * withdraw takes back a change that is waiting. The withdrawal is in
+   * {@link changes}, and fails with TOO_LATE if the change has already arrived.
+   */
+  withdraw(change: PendingChange) {
+    this.#parts.outbox.dismiss(change);
+  }
+
+  /**
+   * Whether the storage lacks an unsent message or a waiting edit.
+   *
+   * @internal
+   */
+  get isAtRisk(): boolean {
+    return this.#parts.outbox.isAtRisk;
   }
 
   /**
@@ -445,10 +465,10 @@ export class Mirror {
   async updateSettings(key: string, settings: Partial<NotificationSettings>): Promise<void> {
     // The mirror may lack the room, for example because it is archived.
     const roomId = parseThreadKey(key) ? this.#parts.store.require(key).room.id : key;
-    const { result } = this.#addChange({ kind: "settings", roomId, settings });
+    const { id, result } = this.#addChange({ kind: "settings", roomId, settings });
     if (await result) return;
 
-    const failed = this.changes.find((c) => c.result === result);
+    const failed = this.changes.find((c) => c.id === id);
     if (failed) this.dismiss(failed);
     throw failed?.error ?? new ChatError("UNKNOWN_OUTCOME", "the mirror has closed before the change was done");
   }
@@ -469,6 +489,9 @@ export class Mirror {
    * operation ID until the cluster accepts or rejects it. send throws an error
    * if the mirror does not have the room.
    *
+   * Pass Room.readSeq as seenSeq, so that the message marks only as read what the
+   * user has seen.
+   *
    * The mirror first uploads the files of the draft with MirrorOptions.upload.
    * Later messages to the same room wait, so that the order remains.
    *
@@ -485,7 +508,7 @@ export class Mirror {
   send(key: string, draft: Draft, mentions?: Promise<Partial<DraftMentions>>, checkpoint = this.checkpoint) {
     this.#parts.typing.cancelSignal();
     if (!hasMoved(checkpoint, this.checkpoint)) key = this.#parts.store.require(key).key;
-    this.#parts.outbox.send(key, draft, mentions, checkpoint);
+    this.#parts.outbox.send(key, draft, { lookup: mentions, checkpoint });
   }
 
   /**
@@ -495,7 +518,7 @@ export class Mirror {
    * @internal
    */
   strand(key: string, draft: Draft, error: unknown, checkpoint: Checkpoint) {
-    this.#parts.outbox.addRejected(key, draft, error, checkpoint);
+    this.#parts.outbox.send(key, draft, { error, checkpoint });
   }
 
   /** resend sends a message with an OutgoingMessage.error again. */

@@ -137,7 +137,7 @@ export interface OutgoingMessage {
   /**
    * The reason why the cluster has rejected the message. While it is undefined,
    * the mirror is still sending the message. UNKNOWN_OUTCOME says that an earlier
-   * attempt may have arrived, and that the mirror could not find out.
+   * attempt may have arrived, and that the cluster could not tell.
    */
   readonly error?: unknown;
 }
@@ -250,7 +250,7 @@ export function withMessage(room: Room, m: Message, user: string): Room {
   if (m.seq <= room.lastSeq) return room; // already counted
 
   room = { ...room, lastSeq: m.seq };
-  if (m.sender === user) return withMarker(room, m.seq);
+  if (m.sender === user) return !m.keepsReadMarker || hasReadUpTo(room, m) ? withMarker(room, m.seq) : room;
   if (m.silent || m.deleteTime) return room;
 
   if (room.unread < maxUnread) room.unread++;
@@ -258,7 +258,10 @@ export function withMessage(room: Room, m: Message, user: string): Room {
   return room;
 }
 
-const isMentioned = (m: Message, user: string) => m.mentionsEveryone || m.mentions.includes(user);
+/** hasReadUpTo reports whether nothing before a message is unread. */
+export const hasReadUpTo = (room: Room, m: Message) => !room.unread && room.readSeq + 1n >= m.seq;
+
+export const isMentioned = (m: Message, user: string) => m.mentionsEveryone || m.mentions.includes(user);
 
 /**
  * mayChangeCounts reports whether the change of a message may have changed the

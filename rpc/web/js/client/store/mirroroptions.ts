@@ -1,3 +1,4 @@
+import type { MirrorStorage } from "./journalstorage.ts";
 import type { UploadFunction } from "./outboxfiles.ts";
 
 /** MirrorOptions configures a Mirror. */
@@ -22,10 +23,9 @@ export interface MirrorOptions {
    * The place where the mirror stores unsent messages and waiting changes, so that
    * it can send them after a reload of the page. Without a storage, a reload loses
    * them. Tabs can share localStorage: what one tab has left is sent once by the
-   * next. Remove the items "chat outgoing USER" and "chat changes USER" when the
-   * user logs out.
+   * next. Call clearStorage when the user logs out.
    */
-  storage?: Pick<Storage, "getItem" | "setItem">;
+  storage?: MirrorStorage;
 
   /**
    * This function receives the key with which the storage can encrypt its items;
@@ -45,8 +45,8 @@ export interface MirrorOptions {
   upload?: UploadFunction;
 
   /**
-   * The function that finishes the text of a message whose page has ended while
-   * the message waited for the promise of Mirror.send.
+   * The function that finishes the text of an edit, and of a message whose page has
+   * ended while it waited for the promise of Mirror.send.
    *
    * @internal
    */

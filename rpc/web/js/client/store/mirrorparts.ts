@@ -3,7 +3,6 @@ import type { Message } from "../../gen/raftchat/v1/message_pb.ts";
 import type { Visibility } from "../base/visibility.ts";
 import type { FailoverTransport } from "../transport/transport.ts";
 import { Badge } from "./badge.ts";
-import { ChangeQueue } from "./changequeue.ts";
 import { MemberMarkers } from "./membermarkers.ts";
 import { MessageLoader } from "./messageloader.ts";
 import type { MirrorOptions } from "./mirroroptions.ts";
@@ -38,7 +37,6 @@ export class MirrorParts {
 
   readonly tasks: TaskQueue;
   readonly outbox: Outbox;
-  readonly changes: ChangeQueue;
   readonly store: RoomStore;
   readonly pacer: Pacer;
   readonly badge: Badge;
@@ -56,14 +54,7 @@ export class MirrorParts {
     this.visibility = (client.transport as FailoverTransport).visibility;
 
     this.tasks = new TaskQueue(signal);
-    this.outbox = new Outbox(client, {
-      ...o,
-      visibility: this.visibility,
-      signal,
-      onChange: (key, sent) => this.roomEvents.updateOutgoing(key, sent),
-      onWithdraw: (withdrawal, checkpoint) => this.changes.add(withdrawal, checkpoint),
-    });
-    this.changes = new ChangeQueue({
+    this.outbox = new Outbox({
       ...o,
       client,
       visibility: this.visibility,
@@ -71,18 +62,18 @@ export class MirrorParts {
       getRoom: (key) => this.store.get(key),
       tasks: this.tasks,
       onRoom: (room) => this.rooms.setRoom(room, false),
-      onChange: (done) => {
+      onOutgoing: (key, sent) => this.roomEvents.updateOutgoing(key, sent),
+      onChanges: (done) => {
         if (done) this.rooms.refresh(done.roomId);
         if (done?.kind === "save") this.saved.set(done, !done.remove);
         this.store.notify();
       },
     });
-    this.store = new RoomStore(o.user, this.outbox, owner.onMessages, o.collapsesRuns);
+    this.store = new RoomStore(o.user, this.outbox.views, owner.onMessages, o.collapsesRuns);
     this.saved = new SavedMessages(client, this.tasks, () => this.store.notify());
     this.pacer = new Pacer((key) => this.store.isLarge(key), signal);
 
     this.ownMarkers = new OwnMarkers(client, this.store, this.pacer, this.visibility, signal);
-    this.badge = new Badge(client, this.store, signal, { ownMarkers: this.ownMarkers, pacer: this.pacer });
     this.typing = new TypingTracker(client, (roomId, typing) => this.store.publish(roomId, { typing }));
     this.profiles = new ProfileCache(client, this.pacer, {
       listMessages: () => this.store.listMessages(),
@@ -104,12 +95,12 @@ export class MirrorParts {
       pageSize: o.rooms || 50,
       onFailure: owner.onFailure,
     });
+    this.badge = new Badge(this.store, this.rooms, signal);
     this.roomEvents = new RoomEvents(this.store, {
       rooms: this.rooms,
       messages: this.messages,
       memberMarkers: this.memberMarkers,
       outbox: this.outbox,
-      badge: this.badge,
       typing: this.typing,
       profiles: this.profiles,
     });

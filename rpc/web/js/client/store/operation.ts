@@ -1,8 +1,9 @@
-import { create, toJsonString } from "@bufbuild/protobuf";
+import { create, getOption, toJsonString } from "@bufbuild/protobuf";
 import type { DescMessage, DescMethodUnary, MessageInitShape } from "@bufbuild/protobuf";
 import { createClient, type ContextValues, type Transport, type UnaryResponse } from "@connectrpc/connect";
 import { AccountService } from "../../gen/raftchat/v1/account_pb.ts";
 import { MessageService } from "../../gen/raftchat/v1/message_pb.ts";
+import { replaces_value } from "../../gen/raftchat/v1/method_pb.ts";
 import { RoomService } from "../../gen/raftchat/v1/room_pb.ts";
 import type { Client } from "../api/client.ts";
 import { anySignal, throwIfAborted } from "../base/abort.ts";
@@ -10,9 +11,6 @@ import { mayPrecedeLog, reason, retryable, unknownOutcome, type ChatError } from
 
 /** The milliseconds for which a change waits for the cluster. */
 const patience = 300_000;
-
-/** These methods replace a value. */
-const setters = /^(Update|Set|Block|Archive|React|Pin|Save)/;
 
 /**
  * Operation makes the calls of a change for whose result the user waits, as in a
@@ -53,10 +51,13 @@ export class Operation {
 
   /**
    * cancel ends the calls, and prevents further ones. It returns true if a change
-   * may have reached the cluster without a response. Tell the user then.
+   * may have reached the cluster without a response. Tell the user then. The
+   * client also tries to keep such a change from arriving later.
    */
   cancel(): boolean {
+    const ids = this.#cancelled.signal.aborted ? [] : [...this.#unknown].flatMap((key) => this.#ids.get(key) ?? []);
     this.#cancelled.abort();
+    for (const id of ids) this.#client.accounts.cancelOperation({ id }).catch(() => {});
     return this.#unknown.size > 0;
   }
 
@@ -75,7 +76,7 @@ export class Operation {
       return transport.unary(method, signal, timeoutMs, header, init, context);
 
     const key = `${method.parent.typeName} ${method.name} ${describe(method.input, init)}`;
-    if (setters.test(method.name)) this.#replaceValue(`${method.parent.typeName} ${method.name}`, init, key);
+    if (getOption(method, replaces_value)) this.#replaceValue(`${method.parent.typeName} ${method.name}`, init, key);
 
     const ownId = (init as { operationId?: string }).operationId;
     const operationId = ownId || this.#ids.get(key) || this.#client.newOperationId();

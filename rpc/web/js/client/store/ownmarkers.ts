@@ -1,6 +1,5 @@
 import type { Client } from "../api/client.ts";
 import { retryable } from "../base/errors.ts";
-import { countNotifying } from "../base/notifications.ts";
 import type { Visibility } from "../base/visibility.ts";
 import { awaitsMessages, withMarker, withPartlyRead } from "./mirroredroom.ts";
 import type { Pacer } from "./pacer.ts";
@@ -25,7 +24,6 @@ export class OwnMarkers {
   // These fields are by Room.id.
   #planned = new Set<string>(); // markerDelay is running
   #calls = new Map<string, { seq: bigint; done: Promise<void>; replaced: AbortController }>();
-  #badgeMarkers = new Map<string, bigint>(); // pending, and have lowered the badge
 
   constructor(client: Client, store: RoomStore, pacer: Pacer, visibility: Visibility, signal: AbortSignal) {
     this.#client = client;
@@ -44,11 +42,6 @@ export class OwnMarkers {
     signal.addEventListener("abort", sendAll);
   }
 
-  /** Whether the cluster may still count messages that have left the badge. */
-  get affectsBadge(): boolean {
-    return this.#badgeMarkers.size > 0;
-  }
-
   /** markRead implements Mirror.markRead. */
   markRead(key: string, seq?: bigint) {
     const r = this.#store.get(key);
@@ -62,7 +55,6 @@ export class OwnMarkers {
     if (marker <= room.readSeq && !clearsUnread) return;
 
     const read = isAll ? withMarker(room, marker) : withPartlyRead(r, marker, this.#store.user);
-    if (countNotifying(read) !== countNotifying(room)) this.#badgeMarkers.set(room.id, marker);
     if (!this.#store.markers.has(room.id)) this.#plan(room.id);
     this.#store.markers.set(room.id, marker);
 
@@ -80,11 +72,6 @@ export class OwnMarkers {
       this.#planned.delete(roomId);
       this.#pacer.run(roomId, "marker", () => this.send(roomId));
     }, markerDelay);
-  }
-
-  /** sendForBadge sends the pending markers that have lowered the badge. */
-  async sendForBadge() {
-    await Promise.all([...this.#badgeMarkers.keys()].map((roomId) => this.send(roomId)));
   }
 
   /** send sends the pending marker of a room now, if there is one. */
@@ -117,7 +104,6 @@ export class OwnMarkers {
     if (signal.aborted) return; // The newer call takes over.
 
     if (this.#calls.get(roomId)?.seq === seq) this.#calls.delete(roomId);
-    if ((this.#badgeMarkers.get(roomId) ?? 0n) <= seq) this.#badgeMarkers.delete(roomId);
     if (!mustRetry && this.#store.markers.get(roomId) === seq) this.#store.markers.delete(roomId);
     else this.#plan(roomId);
   }

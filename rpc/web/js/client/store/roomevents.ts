@@ -8,12 +8,13 @@ import type {
 } from "../../gen/raftchat/v1/event_pb.ts";
 import { StreamState, type Message } from "../../gen/raftchat/v1/message_pb.ts";
 import { MemberRole, type Room } from "../../gen/raftchat/v1/room_pb.ts";
-import type { Badge } from "./badge.ts";
 import type { MemberMarkers } from "./membermarkers.ts";
 import type { MessageLoader } from "./messageloader.ts";
 import {
   hasAllAfter,
   hasEvents,
+  hasReadUpTo,
+  isMentioned,
   heldMessages,
   mayChangeCounts,
   namedUsers,
@@ -35,7 +36,6 @@ interface RoomEventsOptions {
   messages: MessageLoader;
   memberMarkers: MemberMarkers;
   outbox: Outbox;
-  badge: Badge;
   typing: TypingTracker;
   profiles: ProfileCache;
 }
@@ -52,7 +52,6 @@ export class RoomEvents {
   #messages: MessageLoader;
   #memberMarkers: MemberMarkers;
   #outbox: Outbox;
-  #badge: Badge;
   #typing: TypingTracker;
   #profiles: ProfileCache;
 
@@ -62,17 +61,18 @@ export class RoomEvents {
     this.#messages = o.messages;
     this.#memberMarkers = o.memberMarkers;
     this.#outbox = o.outbox;
-    this.#badge = o.badge;
     this.#typing = o.typing;
     this.#profiles = o.profiles;
   }
 
   /** apply changes the store according to an event. Call it in a task. */
-  apply({ kind, quotedMessage, threadReply }: Event) {
+  async apply({ kind, quotedMessage, threadReply }: Event) {
     switch (kind.case) {
       case "message":
+        await this.#awaitReceipt(kind.value.roomId, kind.value);
         return this.#addMessage(kind.value, quotedMessage);
       case "messageChanged":
+        if (threadReply) await this.#awaitReceipt(threadKey(kind.value.message!), threadReply);
         this.#updateThread(kind.value.message!, threadReply);
         return this.#replaceMessage(kind.value.message!, kind.value.userReactions);
       case "messageAppended":
@@ -92,6 +92,11 @@ export class RoomEvents {
     }
   }
 
+  #awaitReceipt(key: string, m: Message) {
+    const r = this.#store.get(key);
+    if (r && m.sender === this.#store.user && m.seq > (r.last?.seq ?? 0n)) return this.#outbox.awaitReceipt(r.key);
+  }
+
   /**
    * updateOutgoing copies the outgoing messages of a room from the outbox.
    * sent is a message that the cluster has accepted. It is added to the room
@@ -103,9 +108,12 @@ export class RoomEvents {
 
     if (sent && sent.seq > (r.last?.seq ?? 0n)) {
       this.#store.setThreadId(key, sent.roomId);
+      // The events of the messages before it will not count any more.
+      if (sent.keepsReadMarker && !hasReadUpTo(r.room, sent)) this.#rooms.reloadPaced(sent.roomId);
+      this.#store.update(key, { outgoing: this.#outbox.views.outgoing(key) });
       this.#addMessage(sent);
     }
-    this.#store.publish(key, { outgoing: this.#outbox.get(key) });
+    this.#store.publish(key, { outgoing: this.#outbox.views.outgoing(key) });
   }
 
   #addMessage(m: Message, quoted?: Message) {
@@ -113,16 +121,16 @@ export class RoomEvents {
     if (!r) return this.#rooms.reload(m.roomId, true);
 
     const { key } = r;
-    this.#outbox.removeArrived(key, m);
     this.#store.update(key, {
       ...this.#messages.withNewMessage(r, m),
       last: r.last && r.last.seq > m.seq ? r.last : m,
       room: withMessage(r.room, m, this.#store.user),
-      outgoing: this.#outbox.get(key),
     });
 
     this.#typing.removeUser(m.roomId, m.sender);
-    this.#memberMarkers.move(key, m.sender, m.seq);
+    if (!m.keepsReadMarker) this.#memberMarkers.move(key, m.sender, m.seq);
+    const parent = r.room.threadRoot?.roomId;
+    if (parent && !this.#store.get(parent)) this.#rooms.reload(parent); // for the badge
     if (m.replyTo) this.#messages.addQuoted(m, quoted);
   }
 
@@ -152,7 +160,10 @@ export class RoomEvents {
 
   #replaceMessage(m: Message, reactions?: { user: string; keys: string[] }) {
     const r = this.#store.get(m.roomId);
-    if (!r) return;
+    if (!r) {
+      if (m.revision && isMentioned(m, this.#store.user)) this.#rooms.reload(m.roomId); // for the badge
+      return;
+    }
 
     const thread = this.#store.get(threadKey(m));
     const old = r.messages.find((o) => o.seq === m.seq);
@@ -207,8 +218,6 @@ export class RoomEvents {
   }
 
   #moveMarker({ roomId, seq }: MarkerMoved) {
-    this.#badge.markerMoved(roomId);
-
     const r = this.#store.get(roomId);
     if (!r) {
       if (this.#rooms.hasNextPage) this.#rooms.reload(roomId);

@@ -9,6 +9,7 @@ import {
   hasEvents,
   hasSameAccess,
   lacksLastMessage,
+  maxUnread,
   parseThreadKey,
   roomKey,
   threadKey,
@@ -61,6 +62,7 @@ export class RoomLoader {
   #pageSize: number;
   #onFailure: (err: unknown) => void;
   #nextPage = ""; // token of the rooms that are not loaded
+  #unreadPage?: string; // token of the unread ones among them; "" for the first page
 
   /**
    * The rooms that have to be read again. The value says whether to read their
@@ -109,6 +111,7 @@ export class RoomLoader {
   setFirstPage({ rooms, nextPageToken, omitted }: FirstPage, threads: Room[]) {
     for (const room of [...rooms, ...threads]) this.setRoom(room, true);
     this.#nextPage = nextPageToken;
+    this.#unreadPage = "";
 
     const listed = new Set(threads.map(roomKey));
     const omittedThreads = this.#store.threads.map((r) => r.key).filter((key) => !listed.has(key));
@@ -166,6 +169,21 @@ export class RoomLoader {
 
       this.#nextPage = page.nextPageToken;
       for (const room of page.rooms) if (!this.#store.get(room.id)) this.setRoom(room, true);
+      this.#store.notify();
+    });
+  }
+
+  /** loadUnread adds a page of the rooms that count for the badge, if any may be missing. */
+  loadUnread() {
+    const pageToken = this.#unreadPage;
+    if (pageToken === undefined || !this.#nextPage) return;
+
+    this.#unreadPage = undefined;
+    const list = () => this.#client.rooms.listRooms({ unread: true, pageSize: Number(maxUnread), pageToken });
+    void this.#tasks.run(async () => {
+      const page = await this.#tasks.retryOptional(list);
+      for (const room of page?.rooms ?? []) if (!this.#store.get(room.id)) this.setRoom(room, true);
+      this.#unreadPage ??= page?.nextPageToken || undefined;
       this.#store.notify();
     });
   }

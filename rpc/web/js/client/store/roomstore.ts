@@ -19,7 +19,7 @@ import {
   type MirroredRoom,
   type OutgoingMessage,
 } from "./mirroredroom.ts";
-import type { Outbox } from "./outbox.ts";
+import type { OutboxViews } from "./outboxviews.ts";
 import { collapseRuns } from "./runs.ts";
 
 /**
@@ -54,12 +54,12 @@ export class RoomStore {
   #threadKeys = new Map<string, string>(); // by Room.id
   #lost = new Set<string>(); // the keys of removed rooms with outgoing messages
   #sorted: { rooms?: readonly MirroredRoom[]; threads?: readonly MirroredRoom[] } = {};
-  #outbox: Outbox;
+  #outbox: OutboxViews;
   #listeners = new Set<(event?: Event) => void>();
   #onMessages: (messages: Message[]) => void;
 
   /** onMessages receives the messages of a room after each of its changes. */
-  constructor(user: string, outbox: Outbox, onMessages: (messages: Message[]) => void, collapsesRuns = false) {
+  constructor(user: string, outbox: OutboxViews, onMessages: (messages: Message[]) => void, collapsesRuns = false) {
     this.user = user;
     this.collapse = collapsesRuns ? collapseRuns : (messages) => messages;
     this.#outbox = outbox;
@@ -163,7 +163,7 @@ export class RoomStore {
 
   #add(r: MirroredRoom) {
     this.#lost.delete(r.key);
-    this.#set({ ...r, outgoing: this.#outbox.get(r.key) });
+    this.#set({ ...r, outgoing: this.#outbox.outgoing(r.key) });
   }
 
   #set(r: MirroredRoom) {
@@ -258,7 +258,7 @@ export class RoomStore {
     this.#rooms.delete(key);
     this.opened.delete(key);
     this.wantedRoots.delete(key);
-    if (this.#outbox.get(key).length) this.#lost.add(key);
+    if (this.#outbox.outgoing(key).length) this.#lost.add(key);
     this.#sorted = {};
   }
 
@@ -271,7 +271,7 @@ export class RoomStore {
   /** listStranded omits a room while one of its messages may still arrive. */
   listStranded(): OutgoingMessage[] {
     return [...this.#lost]
-      .map((key) => this.#outbox.get(key))
+      .map((key) => this.#outbox.outgoing(key))
       .flatMap((messages) => (messages.every((m) => m.error) ? messages : []));
   }
 

@@ -1,4 +1,4 @@
-import { cleanText, type Message, type MirroredMessage, type OutgoingMessage } from "chat-client";
+import { cleanText, type Message, type MirroredMessage, type OutgoingMessage, type PendingEdit } from "chat-client";
 import { html, nothing, type PropertyValues } from "lit";
 import { keyed } from "lit/directives/keyed.js";
 import { live } from "lit/directives/live.js";
@@ -6,12 +6,12 @@ import { mayEdit, offers, type ComposerElement } from "../message/actions.ts";
 import { renderAddition } from "../message/addition.ts";
 import { composerStyles } from "./composerstyles.ts";
 import { ask } from "../widgets/dialog.ts";
-import { draftOf, type Draft, type Typed } from "./drafts.ts";
+import { draftOf, type Draft, type Edit, type Typed } from "./drafts.ts";
 import { ChatElement, define, isTouch } from "../core/element.ts";
 import { isComposing } from "../core/input.ts";
 import type { Outcome, Recording } from "./recording.ts";
 import { pickEmoji } from "../emoji/emoji.ts";
-import { explain, loaded } from "../core/errors.ts";
+import { explain, explainEdit, loaded } from "../core/errors.ts";
 import { icon, iconButton, type Icon } from "../core/icons.ts";
 import { loadExtras } from "../core/extras.ts";
 import { retry } from "../core/lazy.ts";
@@ -20,7 +20,6 @@ import { t } from "../core/locale.ts";
 import { summarize } from "../message/message.ts";
 import { displayName, hasID, isolate, listNames, nameText, senderName } from "../core/person.ts";
 import { covers } from "../message/rows.ts";
-import { showProgress } from "../widgets/progress.ts";
 import { renderStop } from "./stop.ts";
 import { addressee, blockedPartner, isDirect, maySend, parentRoom } from "../core/room.ts";
 import { excess, pause, saveEdit, send, trim } from "./sending.ts";
@@ -63,7 +62,6 @@ export class Composer extends ChatElement implements ComposerElement {
   #error = ""; // until the next input
   #quoted?: Message; // the mirror may drop the message before the user replies
   #asText = new WeakMap<Upload, Typed>(); // returns if its file is removed
-  #isSaving = false;
   #chooser?: HTMLInputElement; // iOS may free it while the user chooses
   #timer?: ReturnType<typeof setTimeout>; // of the countdown in a slow mode
 
@@ -81,13 +79,30 @@ export class Composer extends ChatElement implements ComposerElement {
   }
 
   /** takeBack moves a message that is waiting or has failed into the draft. */
-  takeBack(outgoing: OutgoingMessage, keepsFiles: boolean) {
+  takeBack(outgoing: OutgoingMessage) {
     const { text, mentions, replyTo, attachments } = outgoing.request;
     this.#afterEdit(() => {
-      const uploads = keepsFiles ? [...attachments.map(toUpload), ...(outgoing.files as Upload[])] : [];
+      const uploads = [...attachments.map(toUpload), ...(outgoing.files as Upload[])];
       const typed = { text, chosen: toChosen(mentions) };
       this.#draft.putBack({ typed, replyTo: Number(replyTo), uploads, checkpoint: outgoing.checkpoint });
       session.mirror.discard(outgoing);
+    });
+  }
+
+  /** takeBackEdit continues an edit that is waiting or has failed. */
+  takeBackEdit(pending: PendingEdit) {
+    const { seq, text, chosen = [] } = pending.change;
+    const { mirror } = session;
+    this.#afterEdit(() => {
+      mirror.withdraw(pending);
+      const mirrored = mirror.get(this.key);
+      const m = mirrored && mirror.withChanges(mirrored).messages.find((m) => m.seq === seq && !m.deleteTime);
+      const typed = { text, chosen: chosen as Typed["chosen"] };
+
+      if (m) this.#draft.change({ edit: { ...typed, seq: Number(seq), revision: m.revision, original: m.text } });
+      else this.#draft.putBack({ typed, replyTo: 0, uploads: [] });
+      this.#draft.flush();
+      if (pending.error) this.#fail(explainEdit(pending.error));
     });
   }
 
@@ -185,8 +200,7 @@ export class Composer extends ChatElement implements ComposerElement {
       ? !edit.original || withoutLinkPreview(this.#find(edit.seq)?.attachments).length
       : uploads.length;
     if (!text && !hasFiles) return false;
-    if (!maySend(this.key) || excess(text) || this.#pause) return false;
-    return !(edit && this.#isSaving);
+    return maySend(this.key) && !excess(text) && !this.#pause;
   }
 
   #find(seq: number): MirroredMessage | undefined {
@@ -422,7 +436,7 @@ export class Composer extends ChatElement implements ComposerElement {
     const draft = this.#draft;
     this.#suggestions?.reset();
     this.#error = "";
-    if (draft.edit) return void this.#save(draft);
+    if (draft.edit) return this.#save(draft, draft.edit);
 
     const problem = draft.uploads.map(describeProblem).find(Boolean);
     if (problem) return this.#fail(problem);
@@ -431,19 +445,14 @@ export class Composer extends ChatElement implements ComposerElement {
     this.dispatchEvent(new Event("sent", { bubbles: true }));
   }
 
-  async #save(draft: Draft) {
-    const edit = draft.edit!;
+  #save(draft: Draft, edit: Edit) {
     if (edit.text === edit.original) return this.#cancel();
 
-    this.#isSaving = true;
-    this.requestUpdate();
-    const saving = saveEdit(draft, edit).catch((err) => {
-      if (this.#opened?.edit?.seq !== edit.seq) throw err;
+    try {
+      saveEdit(draft, edit);
+    } catch (err) {
       this.#fail(explain(err));
-    });
-    await showProgress(this, saving);
-    this.#isSaving = false;
-    this.requestUpdate();
+    }
   }
 
   #fail(error: string) {

@@ -102,12 +102,9 @@ export class Draft implements Content {
 
   /** Whether the end of the page would lose something. */
   get isAtRisk() {
-    // A storage that is full or forbidden also lacks the unsent messages.
-    const isStored = (id: string) => this.#store.keys().some((key) => this.#store.getItem(key)?.includes(id));
     const outgoing = this.mirror.get(this.key)?.outgoing ?? [];
-    const isUnsent = outgoing.some((o) => !isStored(o.request.operationId));
     const files = [...this.uploads, ...outgoing.flatMap((o) => o.files)];
-    return isUnsent || !this.#isSaved || files.some((file) => this.#files.isAtRisk(file));
+    return this.mirror.isAtRisk || !this.#isSaved || files.some((file) => this.#files.isAtRisk(file));
   }
 
   /** notify calls the listeners, for a change that is not stored. */

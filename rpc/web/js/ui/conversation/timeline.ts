@@ -17,7 +17,7 @@ import { onLongPress } from "./longpress.ts";
 import { messageStyles, renderRow } from "../message/message.ts";
 import { listNames, nameText } from "../core/person.ts";
 import { isDirect, mayInvite, maySend, parentRoom, partnerOf, renderSign, title } from "../core/room.ts";
-import { covers, lateTime, listRows } from "../message/rows.ts";
+import { covers, lateTime, listRows, listWaitingEdits } from "../message/rows.ts";
 import { PictureQueue } from "./pictures.ts";
 import { positionsOf, type Position } from "./positions.ts";
 import { Scroller, type Margin } from "./scroller.ts";
@@ -519,7 +519,8 @@ export class Timeline extends ChatElement {
     if (hasLostFocus) (this.#findSuccessor(this.#rowWithFocus) ?? view).focus({ preventScroll: true });
 
     clearTimeout(this.#lateTimer);
-    if (r.outgoing.some((o) => !o.error)) this.#lateTimer = setTimeout(() => this.requestUpdate(), lateTime);
+    const isWaiting = r.outgoing.some((o) => !o.error) || listWaitingEdits(r.room.id).length > 0;
+    if (isWaiting) this.#lateTimer = setTimeout(() => this.requestUpdate(), lateTime);
   }
 
   /** #look acts on what is in view. */

@@ -78,6 +78,13 @@ function plainRule(message: string, general: keyof typeof en): string {
 export const explainUnsent = (err: unknown) =>
   reason(err) === "UNKNOWN_OUTCOME" ? t("mayNotBeSent") : t("notSent", { reason: explain(err) });
 
+/** explainEdit says why an edit has failed, to a user who has its text in the field again. */
+export function explainEdit(err: unknown): string {
+  if (reason(err) === "REVISION_CHANGED") return t("editedElsewhere");
+  if (reason(err) === "UNKNOWN_OUTCOME") return t("mayNotBeSaved");
+  return reason(err) === "LIMIT" ? t("editLimit") : explain(err);
+}
+
 /**
  * explainOutage says why the chat does not start, while it keeps trying. The
  * error of a proxy or of a wrong setup would mean nothing to users.

@@ -1,7 +1,7 @@
 // A logout has to reach the cluster, or a copy of the token would keep working.
-// So the token stays in the storage, apart from the login, until a node has ended
-// its session. Each page tries that for as long as it is open.
-import { Client, retryable, type Options } from "chat-client";
+// So the token stays in a journal until a node has ended its session. That journal
+// is not encrypted, because nobody is logged in to get its key.
+import { Client, Journal, retryable, type Item, type Options } from "chat-client";
 import { sleep } from "./delays.ts";
 import { writeLogin } from "./login.ts";
 import { removePushTokens } from "./push.ts";
@@ -16,63 +16,60 @@ const removalTimeout = 3000;
 /** The milliseconds after which a rejected logout is tried again. */
 const rejectionDelay = 60_000;
 
-/** The calls of this page, by their tokens. */
-const calls = new Map<string, Promise<void>>();
+/** The ID of a logout is its token. */
+let journal: Journal<Item> | undefined;
+let options: Options = {};
+
+/** The logouts that this page has begun, by their tokens. */
+const begun = new Map<string, { removal: Promise<unknown>; onResponse: () => void }>();
 
 /**
  * beginLogout removes the push token, and ends the session of a stored login with
  * a token. It has changed the storage when it returns its promise, which never fails.
  */
-export async function beginLogout(options: Options, token?: string, pushToken?: string) {
-  const removal = removePushTokens(() => new Client(token ? { ...options, token } : options), pushToken);
-  if (!token) return removal;
-
-  writeLogin(); // which makes room for the token in a full storage
-  writeLogouts([...readLogouts(), token]);
+export async function beginLogout(o: Options, token?: string, pushToken?: string) {
+  const removed = removePushTokens(() => new Client(token ? { ...o, token } : o), pushToken);
+  if (!token) return removed;
 
   // The removal needs the session.
-  await Promise.race([removal, sleep(removalTimeout)]);
-  await Promise.race([endSession(options, token), sleep(logoutTimeout)]);
-}
+  const removal = Promise.race([removed, sleep(removalTimeout)]);
+  const response = new Promise<void>((onResponse) => begun.set(token, { removal, onResponse }));
+  writeLogin(); // which makes room for the token in a full storage
+  resumeLogouts(o);
+  journal!.add({ id: token });
 
-/**
- * endSession returns when the session of a token has ended, or when its logout
- * has been rejected, and continues in the background. It never fails.
- */
-function endSession(options: Options, token: string): Promise<void> {
-  if (!calls.has(token)) calls.set(token, logOut(options, token));
-  return calls.get(token)!;
+  await removal;
+  await Promise.race([response, sleep(logoutTimeout)]);
 }
 
 /** resumeLogouts ends the sessions that earlier pages could not end. */
-export function resumeLogouts(options: Options) {
-  for (const token of readLogouts()) void endSession(options, token);
+export function resumeLogouts(o: Options) {
+  options = o;
+  journal ??= new Journal<Item>({
+    storage: attempt(() => localStorage),
+    prefix: "chat logout:",
+    signal: new AbortController().signal,
+    laneOf: ({ id }) => id,
+    run: logOut,
+    earlier: { "chat logouts": (tokens: string[]) => tokens.map((id) => ({ id, time: 0 })) },
+    onChange() {},
+  });
+  journal.adopt();
 }
 
-async function logOut(options: Options, token: string): Promise<void> {
-  for (;;) {
-    try {
-      await new Client({ ...options, user: "", token }).logout();
-      return writeLogouts(readLogouts().filter((other) => other !== token));
-    } catch (err) {
-      // A proxy or the application may reject the call although the session lasts.
-      if (!retryable(err)) return void setTimeout(() => logOut(options, token), rejectionDelay);
-      await sleep(1000);
-    }
+async function logOut({ id: token }: Item) {
+  const own = begun.get(token);
+  await own?.removal;
+  try {
+    await new Client({ ...options, user: "", token }).logout();
+    journal!.remove(token);
+    begun.delete(token);
+    own?.onResponse();
+  } catch (err) {
+    if (retryable(err)) throw err;
+
+    // A proxy or the application may reject the call although the session lasts.
+    own?.onResponse();
+    await sleep(rejectionDelay);
   }
-}
-
-const logoutsKey = "chat logouts";
-
-/** The number of logouts that may wait for the network. */
-const maxLogouts = 20;
-
-/** readLogouts returns the tokens of the sessions that have yet to be ended. */
-const readLogouts = (): string[] =>
-  attempt(() => JSON.parse(localStorage.getItem(logoutsKey)!).filter((t: unknown) => typeof t === "string")) ?? [];
-
-/** writeLogouts replaces the tokens of {@link readLogouts}. */
-function writeLogouts(tokens: string[]) {
-  const text = JSON.stringify(tokens.slice(-maxLogouts));
-  attempt(() => (tokens.length ? localStorage.setItem(logoutsKey, text) : localStorage.removeItem(logoutsKey)));
 }

@@ -173,3 +173,6 @@ function shorten(name: string): string {
   const { read } = new TextEncoder().encodeInto(name, new Uint8Array(maxRoomNameBytes - 8));
   return name.slice(0, read).replace(/-$/, "");
 }
+
+/** lastSeen returns the seenSeq of a new message in a room or a thread. */
+export const lastSeen = (key: string) => session.mirror.get(key)?.room.readSeq ?? 0n;

@@ -19,7 +19,7 @@ export class UserStore implements Texts {
   #isLocked = true;
 
   /** The places of texts that have yet to move to #texts, by their names. */
-  #sources = new Map<string, Texts[]>();
+  #sources = new Map<string, Texts>();
 
   constructor(user: string, signal: AbortSignal) {
     this.#user = user;
@@ -45,10 +45,19 @@ export class UserStore implements Texts {
     if (previousKey && String(previousKey) !== String(key)) sources.push(encryptedTexts(this.#user, previousKey));
 
     this.#sources.clear();
-    for (const source of sources) {
-      for (const name of source.keys()) this.#sources.set(name, [...(this.#sources.get(name) ?? []), source]);
-    }
-    for (const name of [...this.#sources.keys()]) this.setItem(name, this.getItem(name) ?? "");
+    for (const source of sources) for (const name of source.keys()) this.#takeOver(source, name);
+  }
+
+  /** Of two drafts, the newer one stays. Any other text waits until its name is free. */
+  #takeOver(source: Texts, name: string) {
+    const text = source.getItem(name) ?? "";
+    const present = this.getItem(name) ?? text;
+    const [time, presentTime] = [text, present].map((json) => attempt(() => JSON.parse(json).time));
+    if (present !== text && !(time && presentTime)) return;
+    if (time < presentTime) return source.removeItem(name);
+
+    this.#sources.set(name, source);
+    this.setItem(name, text);
   }
 
   keys(): string[] {
@@ -56,8 +65,7 @@ export class UserStore implements Texts {
   }
 
   getItem(name: string): string | null {
-    const sources = this.#sources.get(name) ?? [];
-    return sources.reduce((text, source) => merge(text, source.getItem(name)), this.#texts?.getItem(name) ?? null);
+    return this.#sources.get(name)?.getItem(name) ?? this.#texts?.getItem(name) ?? null;
   }
 
   /** If the storage is full, a text stays at its source, so that it is not lost. */
@@ -76,26 +84,7 @@ export class UserStore implements Texts {
   }
 
   #removeFromSources(name: string) {
-    for (const source of this.#sources.get(name) ?? []) source.removeItem(name);
+    this.#sources.get(name)?.removeItem(name);
     this.#sources.delete(name);
   }
 }
-
-/**
- * merge combines the versions of a text from two places. The entries of an outbox
- * or a journal all count. Of two drafts, the newer one wins.
- */
-function merge(text: string | null, other: string | null): string | null {
-  if (text === null || other === null) return text ?? other;
-
-  const [a, b] = [text, other].map((json) => attempt(() => JSON.parse(json)));
-  if (Array.isArray(a) && Array.isArray(b)) return JSON.stringify(union(a, b));
-  if ([a?.changes, a?.ended, b?.changes, b?.ended].every(Array.isArray)) {
-    return JSON.stringify({ changes: union(a.changes, b.changes), ended: [...a.ended, ...b.ended] });
-  }
-  return b?.time > a?.time ? other : text;
-}
-
-type Entry = { id?: string } | null;
-
-const union = (a: Entry[], b: Entry[]) => [...a, ...b.filter((entry) => !a.some((known) => known?.id === entry?.id))];

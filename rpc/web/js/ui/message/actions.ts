@@ -4,6 +4,7 @@ import {
   timestampDate,
   type Message,
   type OutgoingMessage,
+  type PendingEdit,
   type Room,
   type Settings,
 } from "chat-client";
@@ -122,7 +123,8 @@ export interface ComposerElement extends HTMLElement {
   insertText(text: string, room?: string): boolean;
   reply(m: Message): void;
   edit(m: Message): void;
-  takeBack(outgoing: OutgoingMessage, keepsFiles: boolean): void;
+  takeBack(outgoing: OutgoingMessage): void;
+  takeBackEdit(pending: PendingEdit): void;
   addFiles(files: Iterable<File>): void;
 }
 

@@ -4,6 +4,7 @@ import { StreamState, type Message } from "chat-client";
 import { css, html, nothing } from "lit";
 import { icon } from "../core/icons.ts";
 import { t } from "../core/locale.ts";
+import { lastSeen } from "../core/room.ts";
 import { session } from "../core/session.ts";
 
 export const answerStyles = css`
@@ -100,7 +101,7 @@ export function choicesAt(m: Message, messages: readonly Message[] = []): string
 /** renderChoices shows buttons that reply in the conversation with a key. */
 export function renderChoices(m: Message, key: string) {
   const choose = (e: Event, text: string) => {
-    session.mirror.send(key, { text, replyTo: m.seq });
+    session.mirror.send(key, { text, replyTo: m.seq, seenSeq: lastSeen(key) });
     e.target!.dispatchEvent(new Event("sent", { bubbles: true }));
   };
   return html`<div class="choices sudden" role="group" aria-label=${t("choices")}>${choicesAt(

@@ -1,4 +1,5 @@
-import { threadKey, timestampDate, type Message, type MirroredMessage, type OutgoingMessage } from "chat-client";
+import { threadKey, timestampDate } from "chat-client";
+import type { Message, MirroredMessage, OutgoingMessage, PendingEdit } from "chat-client";
 import { css, html, nothing } from "lit";
 import { guard } from "lit/directives/guard.js";
 import { composerOf, nameReactors, renderActions, toggleReaction } from "./actions.ts";
@@ -321,6 +322,7 @@ export function renderRow(row: Row, list: Node & { key: string }, isActive: bool
     row.outgoing,
     row.isLate,
     row.isChanging,
+    row.lateEdit,
     (row.startsDay || m.threadReplies) && new Date().toDateString(),
     new Date().getTimezoneOffset(),
     row.startsUnread,
@@ -455,16 +457,22 @@ function renderUpload(outgoing: OutgoingMessage) {
 }
 
 /** renderTakeBack shows a button that moves a message back into the composer. */
-function renderTakeBack(outgoing: OutgoingMessage, label: string, keepsFiles = false) {
+function renderTakeBack(outgoing: OutgoingMessage, label: string) {
   const takeBack = (e: Event) => {
     const composer = composerOf(e.target as Element);
-    if (composer) composer.takeBack(outgoing, keepsFiles);
+    if (composer) composer.takeBack(outgoing);
     else session.mirror.discard(outgoing);
   };
   return html`<button type="button" @click=${takeBack}>${label}</button>`;
 }
 
-function renderNote({ outgoing, isLate, isChanging }: Row) {
+function renderWaitingEdit(edit: PendingEdit) {
+  const takeBack = (e: Event) => composerOf(e.target as Element)?.takeBackEdit(edit);
+  return html`<p class="note"><span>${t("sending")}</span><button type="button" @click=${takeBack}>${t("cancel")}</button></p>`;
+}
+
+function renderNote({ outgoing, isLate, isChanging, lateEdit }: Row) {
+  if (lateEdit) return renderWaitingEdit(lateEdit);
   if (isChanging) return html`<p class="marks">${t("waitsForConnection")}</p>`;
   if (outgoing?.upload) return renderUpload(outgoing);
   if (isLate) return html`<p class="note"><span>${t("sending")}</span>${renderTakeBack(outgoing!, t("cancel"))}</p>`;
@@ -472,6 +480,6 @@ function renderNote({ outgoing, isLate, isChanging }: Row) {
   return html`<p class="note">
     <span class="error" role="alert">${explainUnsent(outgoing.error)}</span>
     <button type="button" @click=${() => session.mirror.resend(outgoing)}>${t("retry")}</button>
-    ${renderTakeBack(outgoing, t("edit"), true)}
+    ${renderTakeBack(outgoing, t("edit"))}
     <button type="button" @click=${() => session.mirror.discard(outgoing)}>${t("discard")}</button></p>`;
 }

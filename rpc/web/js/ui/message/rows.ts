@@ -1,9 +1,11 @@
 import {
+  isEdit,
   timestampDate,
   type Message,
   type MirroredMessage,
   type MirroredRoom,
   type OutgoingMessage,
+  type PendingEdit,
 } from "chat-client";
 import { choicesAt } from "./answer.ts";
 import { session } from "../core/session.ts";
@@ -29,6 +31,9 @@ export interface Row {
 
   /** Whether a change of the message waits for the connection. */
   isChanging?: boolean;
+
+  /** The newest edit of the message, if that is waiting for longer than lateTime. */
+  lateEdit?: PendingEdit;
 
   /** Whether the message is shown above the replies of its thread. */
   isRoot?: boolean;
@@ -77,6 +82,7 @@ export function listRows(r: MirroredRoom, firstUnread: bigint): Row[] {
     const before: Row | undefined = rows[i - 1];
     const isBelow = !!before && !before.isRoot && before.message.seq === m.replyTo;
     row.isChanging = isChanging(m);
+    row.lateEdit = row.isRoot ? undefined : findLateEdit(m);
     row.showsQuote = !!m.replyTo && !m.deleteTime && !row.isRoot && !isBelow;
     if (row.showsQuote) row.quoted = r.messages.find((q) => q.seq === m.replyTo) ?? r.quoted.get(m.replyTo);
 
@@ -96,6 +102,15 @@ function isChanging({ roomId, seq }: Message): boolean {
   if (state === "live") return false;
   return changes.some(({ change: c, error }) => !error && "seq" in c && c.seq === seq && c.roomId === roomId);
 }
+
+function findLateEdit({ roomId, seq }: Message): PendingEdit | undefined {
+  const edit = listWaitingEdits(roomId).findLast(({ change }) => change.seq === seq);
+  return edit && Date.now() - +edit.time >= lateTime ? edit : undefined;
+}
+
+/** listWaitingEdits returns the edits in a room or a thread that the cluster lacks. */
+export const listWaitingEdits = (roomId: string) =>
+  session.mirror.changes.filter(isEdit).filter(({ change, error }) => !error && change.roomId === roomId);
 
 /** covers reports whether a message has a sequence number, or ends its run. */
 export const covers = (m: MirroredMessage | undefined, seq: bigint): boolean =>

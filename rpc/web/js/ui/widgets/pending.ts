@@ -1,4 +1,4 @@
-import type { PendingChange } from "chat-client";
+import { isEdit, reason, type PendingChange } from "chat-client";
 import { html } from "lit";
 import type { PublicElement } from "../core/element.ts";
 import { explain } from "../core/errors.ts";
@@ -29,7 +29,7 @@ export function showPending(element: PublicElement) {
     void showProgress(element.renderRoot, result);
   }
 
-  const failed = mirror.changes.filter((c) => c.error);
+  const failed = mirror.changes.filter((c) => c.error && !isEdit(c)); // see showStranded
   if (!failed.length || dialog?.isConnected) return;
 
   const text = [...new Set(failed.map(describeFailure))].map((line) => html`<p>${line}</p>`);
@@ -42,11 +42,17 @@ const failures: Record<PendingChange["change"]["kind"], keyof Strings> = {
   pin: "failedPin",
   save: "failedChange",
   stop: "failedChange",
+  edit: "failedEdit",
   settings: "failedSettings",
   delete: "failedDeletion",
   hide: "failedDeletion",
   withdraw: "failedWithdrawal",
 };
 
-const describeFailure = ({ change, error }: PendingChange) =>
-  `${t(failures[change.kind] ?? "failedChange")} ${explain(error)}`;
+function describeFailure({ change, error }: PendingChange): string {
+  if (change.kind === "withdraw" && change.of) {
+    return reason(error) === "TOO_LATE" ? t("tooLateToCancel") : `${t("failedCancel")} ${explain(error)}`;
+  }
+  if (reason(error) === "UNKNOWN_OUTCOME" && change.kind !== "withdraw") return t("mayNotBeSaved");
+  return `${t(failures[change.kind] ?? "failedChange")} ${explain(error)}`;
+}
