@@ -62,7 +62,7 @@ async function chat(text) {
 
 async function usePopup() {
   globalThis.ui = await import("/chat/ui.js");
-  ui.configure(ann);
+  ui.configure({ ...ann, pushKey: "key" });
   show("chat-popup");
   (await see("[part=launcher]")).click();
   (await see("button.entry")).click();
@@ -72,6 +72,13 @@ async function usePopup() {
   type($("textarea"), "a draft");
   show("chat-room", { room: roomId });
   await until("the draft", () => $("textarea")?.value === "a draft");
+
+  // So does a choice. Notifications need no Web Push, which the browser would refuse.
+  Object.defineProperty(Notification, "permission", { value: "granted" });
+  (await see("header button", "Notifications")).click();
+  (await see(".menu button", ui.t("pushOff"))).click();
+  (await see("header button", "Notifications")).click();
+  await see(".menu button", ui.t("pushOn"));
   await ui.logout();
 }
 

@@ -14,9 +14,11 @@ import { navigate } from "../core/element.ts";
 import { loaded } from "../core/errors.ts";
 import { loadExtras } from "../core/extras.ts";
 import { formatDayAndTime, t } from "../core/locale.ts";
+import { readPreference, writePreference } from "../core/preferences.ts";
 import { isPushOn } from "../core/push.ts";
 import { separator, type MenuItem, type MenuItems } from "../widgets/menu.ts";
 import { operation, session } from "../core/session.ts";
+import { attempt } from "../core/storage.ts";
 
 const { ALL, MENTIONS, NONE } = NotificationLevel;
 const hour = 3600_000; // ms
@@ -88,10 +90,11 @@ export function notificationItems(from: Element, room: Room): MenuItems {
 export const permission = () =>
   session.configuration.notifications === false ? undefined : globalThis.Notification?.permission;
 
-const offersPush = () => !!session.configuration.pushKey && !!globalThis.PushManager;
+/** A browser that forbids the storage also refuses a service worker. */
+const offersPush = () => !!session.configuration.pushKey && !!globalThis.PushManager && !!attempt(() => localStorage);
 
 /** isTurnedOff reports whether the user wants no alerts in this browser. */
-export const isTurnedOff = () => session.storage.getItem("notifications") === "off";
+export const isTurnedOff = () => readPreference("notifications") === "off";
 
 /** deviceItem returns the item that turns notifications on or off here. */
 export function deviceItem(): MenuItem | undefined {
@@ -101,14 +104,14 @@ export function deviceItem(): MenuItem | undefined {
 }
 
 async function turnOn() {
-  session.storage.removeItem("notifications");
+  writePreference("notifications", "");
   const answer = await Notification.requestPermission();
   if (answer === "denied") throw new Error(t("pushBlocked"));
   if (answer === "granted" && offersPush()) await (await loaded(loadExtras())).subscribeToPush();
 }
 
 async function turnOff() {
-  session.storage.setItem("notifications", "off");
+  writePreference("notifications", "off");
   await (await loaded(loadExtras())).unsubscribeFromPush();
 }
 

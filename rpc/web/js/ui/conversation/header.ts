@@ -153,7 +153,7 @@ export function renderThreadHeader({ key, room: thread }: MirroredRoom, room: Ro
   return html`<header part="header">
     <h2><span class="title"><span class="lines"><span class="name">${t("thread")}</span>
       <bdi class="topic ellipsis">${title(room)}</bdi></span></span></h2>
-    <button type="button" class="follow button" ?hidden=${!thread.id} @click=${follow}
+    <button type="button" class="follow button" value=${key} ?hidden=${!thread.id} @click=${follow}
       >${t(isFollowed(thread) ? "unfollow" : "follow")}</button>
     ${leaveButton(t("closeThread"), (b) => navigate(b, { key: room.id }))}
   </header>${renderRecordNotice(room)}`;

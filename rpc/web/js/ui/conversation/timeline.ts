@@ -245,6 +245,7 @@ export class Timeline extends ChatElement {
   disconnectedCallback() {
     super.disconnectedCallback();
     this.#sight.stop();
+    clearTimeout(this.#lateTimer);
     removeEventListener("keydown", this.#prepareTab, true);
     this.#scroller?.stop();
     if (leaders.get(this.key) === this) leaders.delete(this.key);

@@ -1,5 +1,5 @@
 import { data } from "./emojidata.ts";
-import { session } from "../core/session.ts";
+import { readPreference, writePreference } from "../core/preferences.ts";
 
 /** Choice is an emoji in the skin tone of the user. */
 export interface Choice {
@@ -29,9 +29,9 @@ const popular = "+1 heart joy tada eyes pray white_check_mark fire smile thinkin
 );
 
 /** skinTone returns 0 for yellow, or 1 to 5 from light to dark. */
-export const skinTone = () => Number(/^[1-5]$/.exec(session.storage?.getItem("skin tone") ?? ""));
+export const skinTone = () => Number(/^[1-5]$/.exec(readPreference("skin tone")));
 
-export const setSkinTone = (tone: number) => session.storage.setItem("skin tone", String(tone));
+export const setSkinTone = (tone: number) => writePreference("skin tone", String(tone));
 
 const withTone = (e: Entry, tone: number) =>
   tone && e.light ? e.light.replaceAll("\u{1f3fb}", String.fromCodePoint(0x1f3fa + tone)) : e.plain;
@@ -58,12 +58,12 @@ export const listGroup = (index: number) => offer(groups[index]);
 export const listRecent = () => offer(recent());
 
 function recent(): Entry[] {
-  const names = [...(session.storage?.getItem("recent emoji")?.split(" ") ?? []), ...popular];
+  const names = [...readPreference("recent emoji").split(" "), ...popular];
   return [...new Set(names.flatMap((name) => byShortcode.get(name) ?? []))].slice(0, popular.length);
 }
 
 export function addRecent(shortcode: string) {
-  session.storage.setItem("recent emoji", [shortcode, ...recent().map((e) => e.shortcodes[0])].join(" "));
+  writePreference("recent emoji", [shortcode, ...recent().map((e) => e.shortcodes[0])].join(" "));
 }
 
 /**

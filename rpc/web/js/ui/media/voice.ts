@@ -7,7 +7,7 @@ import { css, html, nothing } from "lit";
 import { live } from "lit/directives/live.js";
 import { storedSource, style } from "../core/directives.ts";
 import { ChatElement, define } from "../core/element.ts";
-import { iconButton } from "../core/icons.ts";
+import { icon } from "../core/icons.ts";
 import { formatNumber, t } from "../core/locale.ts";
 
 /** voiceName returns the name of the file of a voice message. */
@@ -130,7 +130,8 @@ class VoicePlayer extends ChatElement {
     const isAtStart = paused && !currentTime;
     const label = t(paused ? "playFile" : "pauseFile", { name: t("voiceMessage") });
 
-    return html`${iconButton(paused ? "play" : "pause", label, () => this.#toggle())}
+    return html`<button type="button" class="icon" value="play" title=${label} aria-label=${label}
+        @click=${this.#toggle}>${icon(paused ? "play" : "pause")}</button>
       <input type="range" step="any" max=${length} .value=${live(String(currentTime))} aria-label=${t("playPosition")}
         aria-valuetext="${formatClock(currentTime)} / ${formatClock(this.seconds)}" @input=${this.#seek}
         ${style({ "--played": `${(100 * currentTime) / length}%` })} />

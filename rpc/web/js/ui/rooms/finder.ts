@@ -178,6 +178,8 @@ export class Finder extends ChatElement {
       showSearch(list, roomId, text);
     };
     const create = () => createRoom(this.closest("chat-rooms")!, text, this.close);
+    // Late results would take the place of an offer at which the user is aiming.
+    const hasOffers = text && (found || error);
     const loadOlder = () => showProgress(this, this.#own.loadMore()).then(() => this.requestUpdate());
 
     return html`<div class="heading" part="list-heading">
@@ -196,10 +198,10 @@ export class Finder extends ChatElement {
       <ul>
         ${results}
         ${this.#hasMore ? renderOffer("down", t("showMoreResults"), () => this.#load()) : nothing}
-        ${text ? renderOffer("search", t("findMessages", values), searchMessages) : nothing}
+        ${hasOffers ? renderOffer("search", t("findMessages", values), searchMessages) : nothing}
         ${error && !found ? renderOffer("down", t("retry"), () => this.#load()) : nothing}
-        ${text && this.#own.hasMore ? renderOffer("down", t("findOlderRooms"), loadOlder) : nothing}
-        ${text && mayStart() && !this.#hasOwnRoom ? renderOffer("plus", t("createNamedRoom", values), create) : nothing}
+        ${hasOffers && this.#own.hasMore ? renderOffer("down", t("findOlderRooms"), loadOlder) : nothing}
+        ${hasOffers && mayStart() && !this.#hasOwnRoom ? renderOffer("plus", t("createNamedRoom", values), create) : nothing}
       </ul>`;
   }
 
@@ -248,8 +250,7 @@ export class Finder extends ChatElement {
   #renderJoinable(room: Room) {
     const join = () => operation().rooms.joinRoom({ room: { case: "name", value: room.name } });
     const tag = html`<span class="tag">${t("join")}</span>`;
-    // The room arrives late, and takes the place of an offer.
-    return this.#renderResult(renderSign(room), renderTitle(room), join, tag, "sudden");
+    return this.#renderResult(renderSign(room), renderTitle(room), join, tag);
   }
 
   #renderOwn(room: Room) {
@@ -261,13 +262,7 @@ export class Finder extends ChatElement {
     );
   }
 
-  #renderResult(
-    sign: unknown,
-    label: unknown,
-    enter: () => Promise<{ room?: Room }>,
-    tag: unknown = nothing,
-    style = "",
-  ) {
+  #renderResult(sign: unknown, label: unknown, enter: () => Promise<{ room?: Room }>, tag: unknown = nothing) {
     const open = async () => {
       const list = this.closest("chat-rooms")!;
       try {
@@ -279,7 +274,7 @@ export class Finder extends ChatElement {
       }
     };
 
-    return html`<li class=${style}><button type="button" class="entry result" @click=${() => showProgress(this, open())}>
+    return html`<li><button type="button" class="entry result" @click=${() => showProgress(this, open())}>
       ${sign}<span class="label">${label}</span>${tag}
     </button></li>`;
   }
