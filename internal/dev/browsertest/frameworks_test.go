@@ -96,7 +96,7 @@ func checkVueGuide(t *testing.T, dir string, s testSite) {
 	must.Get(app.EnsureRoom(t.Context(), admin.Room{Key: "other", DisplayName: "Other", Members: []string{"eve"}}))
 	must.Get(app.EnsureRoom(t.Context(), admin.Room{Key: "order:8", DisplayName: "Lamp", Members: []string{"eve"}}))
 	must.Get(app.Post(t.Context(), client.ToKey("other"), client.Draft{Text: "not an order"}))
-	must.Get(app.Post(t.Context(), client.ToKey("order:8"), client.Draft{Type: "order", Text: "a card", Data: `{"id": 8}`}))
+	must.Get(app.Post(t.Context(), client.ToKey("order:8"), client.Draft{Type: "order", Text: "a card", Data: `{"number": 8}`}))
 
 	a := openURL(t, "eve", s.url+"/vue/", pageOptions{})
 	a.sees("h2", "2 conversations")

@@ -230,6 +230,7 @@ func TestShop_Inbox(t *testing.T) {
 	// A block hides the buyer's offer, but not the way to close the order.
 	bob.fill("[part=input]", "Take it or leave it")
 	bob.hasOnce("Take it or leave it")
+	bob.write("[part=input]", "Or 8.50?")
 	bob.click("a.brand", "")
 	bob.sees("h1", "For reading and writing")
 	sam.click("[part~=room-entry]", "Bob")
@@ -248,6 +249,9 @@ func TestShop_Inbox(t *testing.T) {
 	bob.click("header a", "Messages")
 	bob.click("[part~=room-entry]", "Closed the order")
 	bob.sees(".card.ended", "Offer: €8.00")
+	bob.sees(".order-notice", "This order is closed.")
+	bob.hasTyped("Or 8.50?")
+	bob.misses("chat-composer .error", "")
 	bob.waitFor(`$("header chat-unread").count === 0`)
 	bob.click(".card a", "Order 1")
 	bob.click(".order-notice button", "Reopen")

@@ -291,8 +291,8 @@ export class Composer extends ChatElement implements ComposerElement {
     const { text } = this.#typed;
     const count = excess(trim(text));
     // A text hides the placeholder, which has the rejection.
-    const error = (text && rejection) || this.#error;
-    if (error) return html`<p class="error">${error}</p>`;
+    if (text && rejection) return html`<p class="error rejection">${rejection}</p>`;
+    if (this.#error) return html`<p class="error">${this.#error}</p>`;
     if (!count) return nothing;
 
     const asFile = html`<button type="button" class="link" @click=${this.#attachText}>${t("attachAsFile")}</button>`;

@@ -28,7 +28,8 @@ export const composerStyles = css`
     border-color: var(--line);
     background: var(--side);
   }
-  /* The page's notice replaces the field, unless that still has a draft. */
+  /* The page's notice replaces our reason, and the field unless it has a draft. */
+  chat-composer:has(> chat-addition slot) .rejection,
   chat-composer > chat-addition:has(slot) + form.blank {
     display: none;
   }
