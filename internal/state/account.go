@@ -135,7 +135,7 @@ func (t *tx) updateAccount(c *UpdateAccount) *Result {
 // recordAccount writes the records of a changed account, and announces the
 // change to its sessions.
 func (t *tx) recordAccount(account uint64, a *fsmpb.Account, profile *fsmpb.Profile) *Result {
-	e := Event{Kind: AccountChanged, Account: account, Object: newAccount(account, a, profile)}
+	e := Event{Kind: AccountChanged, Account: account, Object: t.accountView(account, a, profile)}
 	change := &fsmpb.AccountEvent{Change: &fsmpb.AccountEvent_Account{Account: true}}
 	p := t.recordAccountChange(change, cursor.At(profile.ChangeIndex, profile.ChangeNumber), e)
 	profile.ChangeIndex = p.Index
@@ -176,6 +176,7 @@ func (t *tx) removeAccount(account uint64, a *fsmpb.Account, erase bool) *Result
 	t.endSessions(account, a)
 	t.remove(activeRoomsKey(account))
 	t.removeRecentChanges(account)
+	t.removeRestrictions(Everywhere, account)
 	nextRoom := t.revokeInRooms(account, 0, true)
 	for _, room := range t.invitations(account) {
 		t.endInvitation(account, room)
@@ -284,6 +285,9 @@ type Account struct {
 	// and does not expire. No command creates it: when it ends, another one
 	// takes its place. It is not active while the account is disabled.
 	HostSession uint64
+
+	// Restriction applies everywhere. Other users must not learn it.
+	Restriction Restriction
 }
 
 // HasPassword reports whether the user can log in with a password.
@@ -292,7 +296,12 @@ func (a Account) HasPassword() bool { return a.PasswordHash != noPassword }
 // Privacy contains the privacy settings of an account.
 type Privacy struct{ HidePresence, HideReadMarkers, RejectNewContacts bool }
 
-func newAccount(id uint64, a *fsmpb.Account, p *fsmpb.Profile) Account {
+func (r *reader) accountView(id uint64, a *fsmpb.Account, p *fsmpb.Profile) Account {
+	var restriction Restriction
+	if a.Disabled || a.Mutes > 0 {
+		restriction = r.ownRestriction(Everywhere, id)
+	}
+
 	p = shownProfile(a, p)
 	return Account{
 		ID:                  id,
@@ -312,6 +321,7 @@ func newAccount(id uint64, a *fsmpb.Account, p *fsmpb.Profile) Account {
 		DisplayNameFromHost: p.DisplayNameFromHost,
 		AvatarFromHost:      p.AvatarFromHost,
 		HostSession:         hostSessionOf(id, a),
+		Restriction:         restriction,
 	}
 }
 
@@ -333,7 +343,7 @@ func (v *View) Account(id uint64) (a Account, ok bool, err error) {
 	if rec == nil {
 		return a, false, v.err
 	}
-	return newAccount(id, rec, v.profile(id)), true, v.err
+	return v.accountView(id, rec, v.profile(id)), true, v.err
 }
 
 // AccountName returns the name of an account, without the cost of its profile.

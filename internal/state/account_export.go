@@ -64,9 +64,9 @@ type exportPage struct {
 
 // Export calls yield for the data of an account, except its profile and
 // sessions, until the work for one page is done. The page also ends at most one
-// item after yield has returned false. An item is a Room, Message,
-// OwnReactions, SavedMessage, HiddenMessage, BlockedName or OwnReport. next is
-// the start of the following page, and zero at the end.
+// item after yield has returned false. An item is a Room, Restriction,
+// Message, OwnReactions, SavedMessage, HiddenMessage, BlockedName or OwnReport.
+// next is the start of the following page, and zero at the end.
 func (v *View) Export(account uint64, from ExportCursor, yield func(item any) bool) (next ExportCursor, err error) {
 	e := &exportPage{v, account, from, exportBudget, yield}
 	sections := []exportSection{ // cursors contain the indexes, so new sections must be last
@@ -171,6 +171,7 @@ func (e *exportPage) addRoom() (done bool) {
 			r.DisplayName = e.details(r.ID).DisplayName
 		}
 		e.add(r)
+		e.addRestrictions(r.ID, m)
 	}
 
 	lastIndex := e.at.Index
@@ -184,6 +185,17 @@ func (e *exportPage) addRoom() (done bool) {
 		lastHidden = parentMember.JoinedSeq
 	}
 	return e.addMessages(lastIndex, lastHidden)
+}
+
+func (e *exportPage) addRestrictions(room uint64, m *fsmpb.Member) {
+	if m.RestrictionIndex == 0 {
+		return
+	}
+	for _, kind := range []RestrictionKind{Mute, Ban} {
+		if own := e.describeOwn(RestrictionID{room, kind, e.owner}); own.Kind != 0 {
+			e.add(own)
+		}
+	}
 }
 
 // addMessages reads all messages of a room up to a log index, because there is

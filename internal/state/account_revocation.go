@@ -84,6 +84,10 @@ func (t *tx) revokeInRooms(account, first uint64, isDeleted bool) (next uint64) 
 	for _, room := range rooms {
 		rec := t.room(room)
 		m := t.member(account, room)
+		if isDeleted && m.GetRestrictionIndex() != 0 {
+			t.removeRestrictions(room, account)
+		}
+
 		switch {
 		case rec == nil || m == nil: // t.err has the reason
 		case isDeleted && rec.Kind != DirectRoom && t.batch.meta.Level >= 3:

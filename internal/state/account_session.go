@@ -80,7 +80,7 @@ func (t *tx) addSession(account uint64, a *fsmpb.Account, tokenHash []byte, s *f
 	case len(s.Label) > MaxDisplayName:
 		return tooLong("label", MaxDisplayName)
 	case a.Disabled:
-		return newRejection(fsmpb.Reason_REASON_ACCOUNT_DISABLED)
+		return t.withNotice(newRejection(fsmpb.Reason_REASON_ACCOUNT_DISABLED), RestrictionID{Everywhere, Ban, account})
 	}
 
 	// A scan still finds the sessions that this command has ended.

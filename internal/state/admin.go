@@ -11,6 +11,16 @@ import (
 
 // adminUpdateAccount creates or changes any account.
 func (t *tx) adminUpdateAccount(c *AdminUpdateAccount) *Result {
+	if account := t.accountID(c.Name); account != 0 && c.Disabled != nil {
+		if r := t.overrideBan(account, *c.Disabled); r != nil {
+			return r
+		}
+	}
+	return t.changeAccount(c)
+}
+
+// changeAccount is adminUpdateAccount without regard to the record of a ban.
+func (t *tx) changeAccount(c *AdminUpdateAccount) *Result {
 	if c.Create {
 		if _, _, r := t.addAccount(newName{c.Name, c.Skeleton, c.HostUser}, noPassword); r != nil {
 			return r
@@ -147,6 +157,8 @@ func (t *tx) adminSetRole(c *AdminSetRole) *Result {
 		return ownerRejection
 	case isOutdatedRemoval(old, c.Role, c.EndBan):
 		return &Result{Room: c.Room}
+	case t.undoesRestrict(m, old, c.Role):
+		return overtaken("user")
 	case c.Role == RoleNone && !c.EndBan:
 		t.dismiss(c.Room, rec, account)
 		t.recordRemoval(c.Room, account)
@@ -172,6 +184,7 @@ func (t *tx) adminSetRole(c *AdminSetRole) *Result {
 	}
 
 	if c.Role == RoleBanned {
+		t.makeBanPermanent(c.Room, account, roleOperator)
 		t.recordRemoval(c.Room, account)
 	}
 	return &Result{Room: c.Room}

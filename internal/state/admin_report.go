@@ -2,6 +2,7 @@ package state
 
 import (
 	"cmp"
+	"slices"
 	"time"
 	"unicode/utf8"
 
@@ -14,7 +15,8 @@ const (
 	// copies of each.
 	reportContext, maxContextText = 5, 1 << 10
 	// maxReportsPerStep is the number of reports that a step of a cleanup
-	// changes. A report can have 70 KiB.
+	// changes. A report can have 70 KiB, and MaxVersionBytes more with
+	// versions.
 	maxReportsPerStep = 20
 	reportLifetime    = 30 * 24 * time.Hour
 )
@@ -22,10 +24,15 @@ const (
 // reportMessage stores a report. It copies the messages, because their authors
 // could otherwise remove the evidence.
 func (t *tx) reportMessage(c *ReportMessage) *Result {
-	m, r := t.openExistingMessage(c.Room, c.Seq)
-	switch {
-	case r != nil:
+	m, r := t.openMessage(c.Room, c.Seq)
+	if r != nil {
 		return r
+	}
+
+	evidence := t.copyEvidence(m)
+	switch {
+	case evidence == nil:
+		return newRejection(fsmpb.Reason_REASON_NO_SUCH_MESSAGE)
 	case len(c.Reason) > MaxReportReason:
 		return tooLong("reason", MaxReportReason)
 	}
@@ -45,25 +52,17 @@ func (t *tx) reportMessage(c *ReportMessage) *Result {
 	first := max(m.firstReadable(), c.Seq-min(c.Seq, reportContext))
 	last := min(m.rec.LastSeq, c.Seq+reportContext)
 	for seq := first; seq <= last; seq++ {
+		if seq == c.Seq {
+			rec.Copies = append(rec.Copies, evidence)
+			continue
+		}
 		original := t.message(c.Room, seq)
 		if original == nil || original.DeleteTimeMs != 0 {
 			continue
 		}
 
-		copied := &fsmpb.Message{
-			TimeMs:    original.TimeMs,
-			Sender:    original.Sender,
-			Revision:  original.Revision,
-			Text:      truncateText(original.Text, maxContextText),
-			Requester: t.erasedWith(m.parent, original),
-		}
-		if seq == c.Seq {
-			copied.Text = original.Text
-			copied.Attachments = t.affordableEvidence(original.Attachments)
-			copied.Data = original.Data
-			copied.Type = original.Type
-			copied.Choices = original.Choices
-		}
+		copied := t.copyWithoutContent(m.parent, original)
+		copied.Text = truncateText(original.Text, maxContextText)
 		rec.Copies = append(rec.Copies, &fsmpb.Report_Copy{Seq: seq, Message: copied})
 	}
 
@@ -74,6 +73,47 @@ func (t *tx) reportMessage(c *ReportMessage) *Result {
 	}
 	t.emitToSinks(Event{Kind: MessageReported, Room: c.Room, Seq: id})
 	return &Result{Room: c.Room, Seq: c.Seq}
+}
+
+func (t *tx) copyWithoutContent(parent *fsmpb.Room, m *fsmpb.Message) *fsmpb.Message {
+	return &fsmpb.Message{TimeMs: m.TimeMs, Sender: m.Sender, Revision: m.Revision, Requester: t.erasedWith(parent, m)}
+}
+
+// copyEvidence returns the copy of a reported message, with all its contents
+// that the actor could have read. It returns nil if there are none.
+func (t *tx) copyEvidence(m *openedMessage) *fsmpb.Report_Copy {
+	contents := t.readableVersions(t.batch.meta, &m.access, m.seq, m.Message)
+	if m.DeleteTimeMs == 0 {
+		contents = append(contents, m.Message)
+	}
+	if len(contents) == 0 {
+		return nil
+	}
+
+	var attachments []*Attachment
+	for _, content := range contents {
+		attachments = append(attachments, content.Attachments...)
+	}
+	affordable := t.affordableEvidence(attachments)
+
+	copies := make([]*fsmpb.Message, len(contents))
+	for i, content := range contents {
+		copies[i] = t.copyWithoutContent(m.parent, m.Message)
+		copies[i].Text = content.Text
+		copies[i].Data = content.Data
+		copies[i].Type = content.Type
+		copies[i].Choices = content.Choices
+		copies[i].Attachments = slices.DeleteFunc(slices.Clone(content.Attachments), func(a *Attachment) bool {
+			return !slices.Contains(affordable, a)
+		})
+	}
+
+	last := len(copies) - 1
+	for i, version := range copies[:last] {
+		version.TimeMs = contents[i].TimeMs
+		version.Revision = 0
+	}
+	return &fsmpb.Report_Copy{Seq: m.seq, Message: copies[last], Versions: copies[:last]}
 }
 
 // incrementReportCount adds 1 to the actor's number of reports on this day. It
@@ -121,14 +161,19 @@ func (r *reader) reportedRoom(rec *fsmpb.Report) uint64 {
 	return cmp.Or(r.room(rec.Room).GetParent(), rec.Room)
 }
 
-// cleanReport removes the copies from a report about a deleted room. The owner
-// of the room could thus remove the evidence, so an open report keeps its copies
-// until it is resolved.
+// cleanReport gives a report the names that its deleted room is about to lose.
+// Below level 4, it removes the copies of a resolved report instead.
 func (t *tx) cleanReport(room, id uint64) {
 	t.remove(roomReportKey(room, id))
 
 	var rec fsmpb.Report
-	if t.get(reportKey(id), &rec) && rec.ResolveTimeMs != 0 {
+	switch {
+	case !t.get(reportKey(id), &rec):
+	case t.batch.meta.Level >= 4:
+		rec.RoomName = t.room(room).GetName()
+		rec.RoomDisplayName = t.details(room).DisplayName
+		t.put(reportKey(id), &rec)
+	case rec.ResolveTimeMs != 0:
 		t.releaseEvidence(&rec)
 		t.put(reportKey(id), &rec)
 	}
@@ -158,9 +203,9 @@ func (t *tx) eraseFromReport(id, account uint64) {
 }
 
 // releaseEvidence removes what only an open report may keep of a deleted
-// sender or a deleted room. The caller writes the record.
+// sender, or below level 4 of a deleted room. The caller writes the record.
 func (t *tx) releaseEvidence(rec *fsmpb.Report) {
-	if !isManaged(t.room(t.reportedRoom(rec))) {
+	if t.batch.meta.Level < 4 && !isManaged(t.room(t.reportedRoom(rec))) {
 		for _, c := range rec.Copies {
 			t.eraseCopy(c)
 		}
@@ -184,6 +229,7 @@ func (t *tx) eraseCopies(rec *fsmpb.Report, account uint64) {
 }
 
 func (t *tx) eraseCopy(c *fsmpb.Report_Copy) {
+	c.Versions = nil
 	c.Message = &fsmpb.Message{
 		TimeMs:       c.Message.TimeMs,
 		Sender:       c.Message.Sender,
@@ -247,6 +293,7 @@ type Report struct {
 	Reason   string
 	Message  Message
 	Context  []Message
+	Versions []Message // earlier contents of Message
 }
 
 func (v *View) report(id uint64) (r Report, ok bool) {
@@ -272,6 +319,9 @@ func (v *View) reportView(id uint64, rec *fsmpb.Report) Report {
 			r.Message = m
 		} else {
 			r.Context = append(r.Context, m)
+		}
+		for _, version := range c.Versions {
+			r.Versions = append(r.Versions, newMessage(rec.Room, c.Seq, version, name))
 		}
 	}
 	return r

@@ -119,29 +119,28 @@ func TestDeleteReports(t *testing.T) {
 	}
 }
 
-// TestReport_DeletedRoom: only an open report keeps text of a deleted room.
+// TestReport_DeletedRoom: a report keeps the text of a deleted room. Below
+// level 4, only an open report does.
 func TestReport_DeletedRoom(t *testing.T) {
 	for _, isOpen := range []bool{false, true} {
-		h := newHarness(t)
-		alice := h.addUser("alice")
-		room := h.mustApply(alice, &CreateRoom{Name: "room"}).Room
-		h.mustApply(alice, &SendMessage{Target: ToRoom(room), Text: "root"})
-		thread := h.mustApply(alice, &SendMessage{Target: ToRoom(room), ThreadRoot: 1, Text: "insult"}).Room
-		h.mustApply(alice, &ReportMessage{Room: thread, Seq: 1})
-		resolve := &AdminResolveReport{Report: h.newView().lastNumbers(kindPrefix(keyReport))[0]}
-		if !isOpen {
-			h.mustApply(Actor{}, resolve)
-		}
+		atLevels(t, 4, func(h *harness, hasLevel bool) {
+			alice := h.addUser("alice")
+			room := h.mustApply(alice, &CreateRoom{Name: "room"}).Room
+			h.mustApply(alice, &SendMessage{Target: ToRoom(room), Text: "root"})
+			thread := h.mustApply(alice, &SendMessage{Target: ToRoom(room), ThreadRoot: 1, Text: "insult"}).Room
+			h.mustApply(alice, &ReportMessage{Room: thread, Seq: 1})
+			resolve := &AdminResolveReport{Report: h.newView().lastNumbers(kindPrefix(keyReport))[0]}
+			if !isOpen {
+				h.mustApply(Actor{}, resolve)
+			}
 
-		h.mustApply(alice, &DeleteRoom{Room: room})
-		for range 5 {
-			h.mustApply(Actor{}, &CleanRoom{Room: room})
-		}
-		isStored := func() bool { return bytes.Contains(dumpRecords(t, h.db), fmt.Appendf(nil, "%x", "insult")) }
-		before := isStored()
-		h.mustApply(Actor{}, resolve)
-		if before != isOpen || isStored() {
-			t.Errorf("open: %v; the text is stored after the deletion: %v, and at the end: %v", isOpen, before, isStored())
-		}
+			h.mustApply(alice, &DeleteRoom{Room: room})
+			h.cleanDeletedRooms()
+			before := h.stores("insult")
+			h.mustApply(Actor{}, resolve)
+			if after := h.stores("insult"); before != (isOpen || hasLevel) || after != hasLevel {
+				h.t.Errorf("open: %v; the text is stored after the deletion: %v, and at the end: %v", isOpen, before, after)
+			}
+		})
 	}
 }

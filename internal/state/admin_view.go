@@ -213,13 +213,25 @@ func (v *View) Reports(resolved bool, above uint64, limit int, f func(ManagedRep
 		return room == nil || f(ManagedReport{
 			Report:         v.reportView(id, &rec),
 			TimeMS:         rec.TimeMs,
-			Room:           newManagedRoom(parent, room, v.details(parent)),
+			Room:           v.roomOfReport(parent, room, &rec),
 			MessageDeleted: m == nil || m.DeleteTimeMs != 0 || room.DeleteTimeMs != 0,
 			ResolveTimeMS:  rec.ResolveTimeMs,
 			Resolver:       v.accountName(rec.Resolver),
 			Resolution:     rec.Resolution,
 		})
 	})
+}
+
+// roomOfReport returns the room of a report, with the names that it had at its
+// deletion.
+func (v *View) roomOfReport(id uint64, rec *fsmpb.Room, report *fsmpb.Report) Room {
+	r := newManagedRoom(id, rec, v.details(id))
+	r.Name = cmp.Or(r.Name, report.RoomName)
+	r.DisplayName = cmp.Or(r.DisplayName, report.RoomDisplayName)
+	if rec.Keyed {
+		r.Key = r.Name
+	}
+	return r
 }
 
 // Sinks returns the sinks that are not suspended.

@@ -86,6 +86,9 @@ func (b *Batch) Apply(index, term uint64, data []byte) ([]*Result, error) {
 	if err := b.deleteOldOperations(); err != nil {
 		return nil, err
 	}
+	if err := b.endDueRestrictions(); err != nil {
+		return nil, fmt.Errorf("entry %d: %w", index, err)
+	}
 
 	b.events = slices.Grow(b.events, len(commands))
 	b.tx.freeResults = make([]Result, len(commands))
@@ -250,6 +253,7 @@ func (b *Batch) applyCommand(number int, d decodedCommand) (*Result, error) {
 	}
 	b.nextEventNumber += uint32(len(b.events) - t.eventsBefore)
 	b.meta.LastId = t.lastID
+	b.meta.RestrictionEndMs = t.restrictionEndMS
 
 	// A deletion counts too, because deleting a reply writes the root message
 	// of its thread again.

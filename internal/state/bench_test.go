@@ -19,6 +19,18 @@ func BenchmarkApplyWithSink(b *testing.B) {
 	benchmarkApply(b, h)
 }
 
+// BenchmarkApplyWithMutes is BenchmarkApply in a cluster in which 1,000 other
+// users are muted.
+func BenchmarkApplyWithMutes(b *testing.B) {
+	h := newHarness(b)
+	for i := range 1000 {
+		name := fmt.Sprint("user", i)
+		h.addUser(name)
+		h.mustApply(Actor{}, &AdminRestrict{Restrict: &Restrict{Name: name, Kind: Mute, DurationMs: dayMS}})
+	}
+	benchmarkApply(b, h)
+}
+
 func benchmarkApply(b *testing.B, h *harness) {
 	const entry = 256
 	h.state.cache.limit = cacheGenerationBytes

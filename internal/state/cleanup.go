@@ -46,6 +46,7 @@ func (t *tx) markDeleted(room uint64, rec *fsmpb.Room) {
 	t.interruptForSinks(room)
 	rec.DeleteTimeMs = t.batch.meta.TimeMs
 	t.setRules(room, rec, nil) // it needs no retention any more
+	t.listLifetime(room, rec)
 	if rec.Keyed {
 		t.remove(keyedRoomKey(rec.Name))
 	}
@@ -192,10 +193,10 @@ const minRange = 64
 // removes.
 const maxCleanup = 500
 
-// cleanRoom removes a part of the data of a deleted room: first the members and
-// the open invitations, then the copies in reports, the threads and the
-// messages. The Member records remain, so that EventsSince reports the end of
-// each membership.
+// cleanRoom removes a part of the data of a deleted room: first the members,
+// the open invitations and the restrictions, then its list of reports, the
+// threads and the messages. The Member records remain, so that EventsSince
+// reports the end of each membership.
 func (t *tx) cleanRoom(c *CleanRoom) *Result {
 	rec := t.room(c.Room)
 	if rec == nil || rec.DeleteTimeMs == 0 {
@@ -204,6 +205,7 @@ func (t *tx) cleanRoom(c *CleanRoom) *Result {
 
 	members := t.firstIDs(rosterPrefix(c.Room), maxCleanup)
 	others := t.firstIDs(allRolesPrefix(c.Room), maxCleanup)
+	muted := t.firstIDs(restrictionPrefix(c.Room, Mute), maxCleanup)
 	reports := t.firstIDs(roomReportPrefix(c.Room), maxReportsPerStep)
 	threads := t.firstIDs(threadPrefix(c.Room), maxCleanup)
 	switch {
@@ -218,6 +220,10 @@ func (t *tx) cleanRoom(c *CleanRoom) *Result {
 		for _, account := range others {
 			t.endInvitation(account, c.Room)
 		}
+	case len(muted) > 0:
+		for _, account := range muted {
+			t.removeRestriction(RestrictionID{c.Room, Mute, account})
+		}
 	case len(reports) > 0:
 		for _, report := range reports {
 			t.cleanReport(c.Room, report)
@@ -228,6 +234,7 @@ func (t *tx) cleanRoom(c *CleanRoom) *Result {
 		}
 	default:
 		if _, ok := t.removeMessages(c.Room, rec, rec.LastSeq+1); !ok {
+			t.listEndedRoom(c.Room, rec, t.details(c.Room))
 			rec.Name = ""
 			t.remove(detailsKey(c.Room))
 			t.remove(deletedRoomKey(c.Room))
@@ -318,6 +325,9 @@ func (t *tx) cleanAccount(c *CleanAccount) *Result {
 			if k[0] == keyFollower {
 				thread := parseFollowerKey(k)
 				t.remove(threadFollowerKey(thread, c.Account))
+			}
+			if isInList(k, listImposed) {
+				t.eraseReason(parseRestrictionKey(k))
 			}
 			if isInList(k, listReports) {
 				report := parseAccountReportKey(k)

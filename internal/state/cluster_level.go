@@ -28,7 +28,9 @@ import (
 // Level 3 has the rules that keep hidden users hidden, and deleted users
 // deleted, and changes that name their fields; CHANGELOG.md lists them.
 // Level 4 keeps expired messages until the sinks have received them, remembers
-// that a deleted account was a bot, and acts only on what a user has seen.
+// that a deleted account was a bot, and acts only on what a user has seen. It
+// has mutes, bans with an end, rooms with a lifetime, and reports that outlast
+// their room.
 const CurrentLevel = 4
 
 // firstLevel is the level of a state without entries, in every version.

@@ -70,6 +70,12 @@ type (
 
 	ExpireInvitations = fsmpb.ExpireInvitations
 
+	Restrict           = fsmpb.Restrict
+	AdminRestrict      = fsmpb.AdminRestrict
+	ExpireRestrictions = fsmpb.ExpireRestrictions
+	ExpireRooms        = fsmpb.ExpireRooms
+	ForgetRoom         = fsmpb.ForgetRoom
+
 	ReserveFile      = fsmpb.ReserveFile
 	ConfirmFile      = fsmpb.ConfirmFile
 	AbandonFiles     = fsmpb.AbandonFiles
@@ -199,7 +205,10 @@ var commandKinds, kindsByPayload = byKind(
 	newKind((*tx).createSession, commandKind{noSession: true}),
 	newKind((*tx).revokeSession, commandKind{}),
 	newKind((*tx).openDirectRoom, commandKind{addsData: true}),
-	newKind((*tx).createRoom, commandKind{addsData: true}),
+	newKind((*tx).createRoom, commandKind{
+		addsData: true,
+		fields:   map[protoreflect.FullName]uint32{"raftchat.fsm.v1.Rules.set_slow_mode": 4},
+	}),
 	newKind((*tx).joinRoom, commandKind{notifies: true, addsData: true}),
 	newKind((*tx).leaveRoom, commandKind{}),
 	newKind((*tx).archiveRoom, commandKind{}),
@@ -240,7 +249,10 @@ var commandKinds, kindsByPayload = byKind(
 	newKind((*tx).updateRoom, commandKind{
 		notifies: true,
 		addsData: true,
-		fields:   map[protoreflect.FullName]uint32{"raftchat.fsm.v1.UpdateRoom.rules_mask": MaskLevel},
+		fields: map[protoreflect.FullName]uint32{
+			"raftchat.fsm.v1.UpdateRoom.rules_mask": MaskLevel,
+			"raftchat.fsm.v1.Rules.set_slow_mode":   4,
+		},
 	}),
 	newKind((*tx).setRole, commandKind{notifies: true}),
 	newKind((*tx).updateAccount, commandKind{notifies: true, addsData: true}),
@@ -263,6 +275,11 @@ var commandKinds, kindsByPayload = byKind(
 	newKind((*tx).expireGuest, commandKind{noSession: true}),
 	newKind((*tx).expireNames, commandKind{noSession: true}),
 	newKind((*tx).expireInvitations, commandKind{noSession: true}),
+	newKind((*tx).restrict, commandKind{notifies: true, level: 4}),
+	newKind((*tx).adminRestrict, commandKind{admin: true, level: 4}),
+	newKind((*tx).expireRestrictions, commandKind{noSession: true, level: 4}),
+	newKind((*tx).expireRooms, commandKind{noSession: true, level: 4}),
+	newKind((*tx).forgetRoom, commandKind{noSession: true, level: 4}),
 	newKind((*tx).adminUpdateAccount, commandKind{admin: true}),
 	newKind((*tx).adminCreateToken, commandKind{admin: true}),
 	newKind((*tx).adminDeleteAccount, commandKind{admin: true}),
@@ -276,6 +293,13 @@ var commandKinds, kindsByPayload = byKind(
 			"raftchat.fsm.v1.ImportMessages.Details.keeps_versions": 3,
 			"raftchat.fsm.v1.ImportMessages.Details.legal_hold":     3,
 			"raftchat.fsm.v1.ImportMessages.Message.versions":       3,
+
+			"raftchat.fsm.v1.ImportMessages.Details.delete_after_ms": 4,
+			"raftchat.fsm.v1.ImportMessages.Membership.mute":         4,
+			"raftchat.fsm.v1.ImportMessages.Membership.ban":          4,
+			"raftchat.fsm.v1.ImportMessages.Account.mute":            4,
+			"raftchat.fsm.v1.ImportMessages.Account.ban":             4,
+			"raftchat.fsm.v1.Rules.set_slow_mode":                    4,
 		},
 	}),
 	newKind((*tx).adminReleaseName, commandKind{admin: true}),
@@ -292,6 +316,11 @@ var commandKinds, kindsByPayload = byKind(
 		fields: map[protoreflect.FullName]uint32{
 			"raftchat.fsm.v1.EnsureRoom.archived":      3,
 			"raftchat.fsm.v1.EnsureRoom.keep_versions": 3,
+
+			"raftchat.fsm.v1.EnsureRoom.rules_mask":      4,
+			"raftchat.fsm.v1.EnsureRoom.delete_after_ms": 4,
+			"raftchat.fsm.v1.EnsureRoom.must_exist":      4,
+			"raftchat.fsm.v1.Rules.set_slow_mode":        4,
 		},
 	}),
 	newKind((*tx).removeMembers, commandKind{hostOnly: true, scans: true}),

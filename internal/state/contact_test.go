@@ -90,6 +90,10 @@ func contactAttempts(room uint64, alice Actor) (attempts []proto.Message) {
 	for role := RoleBanned; role <= RoleOwner; role++ {
 		attempts = append(attempts, &SetRole{Room: room, Name: "alice", Role: role})
 	}
+	for _, kind := range []RestrictionKind{Mute, Ban} {
+		attempts = append(attempts,
+			&Restrict{Room: room, Name: "alice", Kind: kind, Reason: text}, &Restrict{Room: room, Name: "alice", Kind: kind, Lift: true})
+	}
 
 	for _, seq := range []uint64{1, 2} {
 		attempts = append(attempts,

@@ -45,8 +45,9 @@ const (
 	// changed. Object is the *NotificationSettings, which may be nil. Only
 	// Account receives this event.
 	SettingsChanged
-	// AccountChanged: the profile or the privacy settings of Account have
-	// changed. Object is the Account. Only Account receives this event.
+	// AccountChanged: the profile, the privacy settings or the restriction of
+	// Account have changed. Object is the Account. Only Account receives this
+	// event.
 	AccountChanged
 	// BlocksChanged: Account has blocked another account, or has ended a block.
 	// Only Account receives this event.
@@ -58,6 +59,10 @@ const (
 	// SavedChanged: Account has saved a message, or has removed one from its
 	// saved messages. Only Account receives this event, and no sink does.
 	SavedChanged
+	// RestrictionChanged: a mute or a ban of Account in Room has begun, changed
+	// or ended. Object is the Restriction that the account now has there. Only
+	// Account receives this event.
+	RestrictionChanged
 	// SessionEnded: Session of Account ended. The event ends the streams of the
 	// session. It is not stored and not sent to clients.
 	SessionEnded
@@ -78,7 +83,7 @@ const (
 func (k Kind) Private() bool {
 	switch k {
 	case MarkerMoved, MessagesHidden, SessionEnded, SettingsChanged, AccountChanged, BlocksChanged, ArchiveChanged,
-		SavedChanged:
+		SavedChanged, RestrictionChanged:
 		return true
 	default:
 		return false

@@ -14,6 +14,10 @@ const MaxSignalMembers = 100
 // parent of a thread, or else the room itself.
 func (v *View) CheckSignal(account, room uint64) (parent uint64, err error) {
 	a, rejection := v.access(account, room)
+	if rejection == nil {
+		rejection = v.checkMutedSignal(&a)
+	}
+
 	switch {
 	case v.err != nil:
 		return 0, v.err
@@ -46,7 +50,8 @@ func (w *Viewer) SeesSignal(sender, room uint64, isMarker bool) (name string, se
 		sees = w.sight.showsFully(a.parent, own.parentMember, a.parentMember) &&
 			!from.HideReadMarkers && !to.GetHideReadMarkers()
 	default:
-		sees = a.maySend() && w.sight.shows(a.parent, own.parentMember, a.parentMember)
+		isMuted := from.Mutes > 0 && v.checkMutedSignal(&a) != nil // the sender's node may lag
+		sees = a.maySend() && !isMuted && w.sight.shows(a.parent, own.parentMember, a.parentMember)
 	}
 	return from.Name, sees, v.err
 }

@@ -96,10 +96,10 @@ func (v *View) EventsSince(
 func (v *View) changeEvent(account, room uint64, p Position, change *fsmpb.RoomEvent) Event {
 	e := Event{Position: p, TimeMS: change.TimeMs, Room: room}
 	rec := v.room(room)
-	if rec == nil {
+	if rec == nil && change.GetMember() == 0 { // a membership can outlast forgetRoom
 		return e // v.err has the reason
 	}
-	e.Parent = rec.Parent
+	e.Parent = rec.GetParent()
 
 	if seq := change.GetMessage(); seq != 0 {
 		m := v.message(room, seq)
@@ -511,6 +511,8 @@ func (v *View) accountEvents(account uint64, from Position, n int) (events []Eve
 		case *fsmpb.AccountEvent_Account:
 			e.Kind = AccountChanged
 			e.Object, _, _ = v.Account(account) // v.err has the error
+		case *fsmpb.AccountEvent_Restriction:
+			e = v.newRestrictionEvent(c.Restriction, account)
 		case *fsmpb.AccountEvent_Saved:
 			e.Kind = SavedChanged
 		case *fsmpb.AccountEvent_Membership:

@@ -22,6 +22,8 @@ var sinkKinds = []Kind{
 	fsmpb.SinkEventKind_SINK_EVENT_KIND_MESSAGES_HIDDEN:  MessagesHidden,
 	fsmpb.SinkEventKind_SINK_EVENT_KIND_SETTINGS_CHANGED: SettingsChanged,
 	fsmpb.SinkEventKind_SINK_EVENT_KIND_BLOCKS_CHANGED:   BlocksChanged,
+
+	fsmpb.SinkEventKind_SINK_EVENT_KIND_RESTRICTION_CHANGED: RestrictionChanged,
 }
 
 // sinkEventsPerRecord is the maximum number of events in a SinkEvents record.
@@ -66,7 +68,7 @@ func (b *Batch) writeSinkEvents(first int) error {
 		case MarkerMoved:
 			ref.Object = e.Account
 			ref.Seq = e.Seq
-		case MemberChanged, AccountChanged, MessagesHidden, SettingsChanged, BlocksChanged:
+		case MemberChanged, AccountChanged, MessagesHidden, SettingsChanged, BlocksChanged, RestrictionChanged:
 			ref.Object = e.Account
 		case AccountDeleted:
 			ref.Name = e.Name
@@ -272,6 +274,8 @@ func (v *View) loadPrivateObject(e *SinkEvent, ref *fsmpb.SinkEvent) (ok bool) {
 		a, rejection := v.access(e.Account, e.Room)
 		e.Object = a.member.GetSettings()
 		ok = ok && rejection == nil
+	case RestrictionChanged:
+		e.Object = v.ownRestriction(e.Room, e.Account)
 	}
 	return ok
 }

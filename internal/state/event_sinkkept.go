@@ -57,7 +57,7 @@ func (t *tx) keepMessage(room, seq uint64, m *fsmpb.Message) {
 // interruptForSinks ends the open messages of a room that is being deleted, and of
 // its threads, because sinks receive a message only at its end.
 func (t *tx) interruptForSinks(deleted uint64) {
-	if t.batch.meta.Level < 4 || !t.batch.meta.HasSinks {
+	if t.batch.meta.Level < 4 || !t.batch.meta.HasSinks || !t.mayHaveOpenStream(deleted) {
 		return
 	}
 
@@ -67,9 +67,12 @@ func (t *tx) interruptForSinks(deleted uint64) {
 		return true
 	})
 
+	t.cache.streamRooms = map[uint64]bool{}
 	for _, k := range open {
 		_, room, seq := parseOpenStreamKey(k)
-		if room != deleted && t.room(room).GetParent() != deleted {
+		parent := t.room(room).GetParent()
+		t.cache.streamRooms[cmp.Or(parent, room)] = true
+		if room != deleted && parent != deleted {
 			continue
 		}
 
@@ -80,6 +83,30 @@ func (t *tx) interruptForSinks(deleted uint64) {
 			t.remove(k)
 			t.emitToSinks(Event{Kind: MessageSent, Room: room, Seq: seq})
 		}
+	}
+}
+
+// maxStreamRooms limits the memory of mayHaveOpenStream.
+const maxStreamRooms = 100_000
+
+// mayHaveOpenStream returns false only if a room or thread has no open message.
+//
+// The list of open messages is sorted by sender, and reading all of it for each
+// of thousands of deleted rooms would be quadratic. So the cache remembers the
+// rooms of the last such scan, and adds those of new streams. It has too many
+// rooms but never too few, so a node without this memory gets the same result.
+func (t *tx) mayHaveOpenStream(room uint64) bool {
+	return t.cache.streamRooms == nil || t.cache.streamRooms[cmp.Or(t.room(room).GetParent(), room)]
+}
+
+// noteOpenStream tells mayHaveOpenStream of a new open message in a room or in
+// one of its threads.
+func (t *tx) noteOpenStream(room uint64) {
+	if len(t.cache.streamRooms) >= maxStreamRooms {
+		t.cache.streamRooms = nil
+	}
+	if t.cache.streamRooms != nil {
+		t.cache.streamRooms[room] = true
 	}
 }
 

@@ -61,11 +61,11 @@ type ExportedMessage struct {
 	Versions       []Version
 }
 
-// ExportedMembership is the role of a user in the room, the user's hidden
-// messages there, or the user's state in a thread.
+// ExportedMembership is the role of a user in the room, the user's mute or
+// hidden messages there, or the user's state in a thread.
 type ExportedMembership struct {
 	User         string
-	Role         Role // 0 for hidden messages and for a thread
+	Role         Role // 0 for a mute, for hidden messages and for a thread
 	RestrictedBy Role
 	Inviter      string
 	ThreadRoot   uint64
@@ -80,6 +80,8 @@ type ExportedMembership struct {
 	Settings *NotificationSettings
 	Archived bool
 	Hidden   []MessagePlace
+
+	Mute, Ban Restriction
 }
 
 // RoomExportCursor is the place at which the export of some rooms continues. The
@@ -96,7 +98,7 @@ type RoomExportCursor struct {
 // Each returns false if the page has become full before its end.
 var roomExportPhases = []func(*roomExport) (isDone bool){
 	(*roomExport).addRoom,
-	func(e *roomExport) bool { return e.addRoles(rolePrefix(e.id, RoleBanned)) },
+	(*roomExport).addRestrictions,
 	(*roomExport).addMessages,
 	(*roomExport).addHidden,
 	func(e *roomExport) bool { return e.addRoles(rosterPrefix(e.id)) },
@@ -122,10 +124,11 @@ type roomExport struct {
 }
 
 // ExportRooms returns a page of the records of some rooms. Each room has an
-// [ExportedRoom], its bans, each [ExportedMessage] with the replies after their
-// root, and then each other [ExportedMembership]. next is the zero value after
-// the last page. It skips deleted rooms, deleted messages without versions, and
-// all that is erased or expired at nowMS, even if the cleanup has not reached it.
+// [ExportedRoom], its restrictions, each [ExportedMessage] with the replies
+// after their root, and then each other [ExportedMembership]. next is the zero
+// value after the last page. It skips deleted rooms, deleted messages without
+// versions, and all that is erased or expired at nowMS, even if the cleanup has
+// not reached it.
 func (v *View) ExportRooms(
 	rooms []uint64, from RoomExportCursor, nowMS int64,
 ) (records []any, next RoomExportCursor, err error) {
@@ -474,6 +477,7 @@ func (e *roomExport) addRoles(prefix []byte) (isDone bool) {
 		case RoleNone: // a void invitation
 			return true
 		case RoleBanned:
+			out.Ban = e.exportedRestriction(RestrictionID{e.id, Ban, account})
 		case RoleInvited:
 			out.Inviter = e.name(m.Inviter)
 		default:
@@ -487,7 +491,7 @@ func (e *roomExport) addRoles(prefix []byte) (isDone bool) {
 			}
 		}
 
-		e.add(out, len(out.User))
+		e.add(out, len(out.User)+len(out.Ban.Reason))
 		return true
 	})
 }
@@ -616,6 +620,8 @@ type ExportedAccount struct {
 	Blocked  []string
 
 	StorageKey []byte // see [View.StorageKey]
+
+	Mute, Ban Restriction // that apply everywhere
 }
 
 // ExportAccountByName returns the account with a canonical name. ok is false if
@@ -636,6 +642,8 @@ func (v *View) ExportAccountByName(name string) (a ExportedAccount, ok bool, err
 	a.AvatarFromHost = profile.AvatarFromHost
 	a.Data = profile.Data
 	a.SourceID = v.exportID(a.ID)
+	a.Mute = v.exportedRestriction(RestrictionID{Everywhere, Mute, a.ID})
+	a.Ban = v.exportedRestriction(RestrictionID{Everywhere, Ban, a.ID})
 	a.StorageKey, _ = v.StorageKey(a.ID) // v.err has the error
 	for _, account := range v.blockedAccounts(a.ID) {
 		a.Blocked = append(a.Blocked, v.exportName(account))

@@ -104,7 +104,11 @@ func (r *reader) filesInRecord(k, v []byte) (ids []string) {
 		return appendFileID(nil, decodeAs[fsmpb.RoomDetails](r, k, v).AvatarUri)
 	default:
 		for _, c := range decodeAs[fsmpb.Report](r, k, v).Copies {
-			ids = append(ids, filesOf(c.Message.GetAttachments())...)
+			attachments := c.Message.GetAttachments()
+			for _, version := range c.Versions {
+				attachments = append(attachments, version.Attachments...)
+			}
+			ids = append(ids, filesOf(attachments)...)
 		}
 		return ids
 	}

@@ -25,12 +25,15 @@ func (t *tx) ensureRoom(c *EnsureRoom) *Result {
 	if r := checkEnsureRoom(c); r != nil {
 		return r
 	}
+	room := t.roomByKey(Host, c.Key)
+	if room == 0 && c.MustExist {
+		return newRejection(fsmpb.Reason_REASON_NO_SUCH_ROOM)
+	}
 	members, r := t.findMembers(c)
 	if r != nil {
 		return r
 	}
 
-	room := t.roomByKey(Host, c.Key)
 	rec := t.room(room)
 	if rec == nil {
 		room = t.newID()
@@ -89,7 +92,7 @@ func checkEnsureRoom(c *EnsureRoom) *Result {
 		AvatarUri:   c.GetAvatarUri(),
 		Data:        c.GetData(),
 	}
-	return cmp.Or(checkDetails(details), checkRules(c.Rules))
+	return cmp.Or(checkDetails(details), checkRules(c.Rules), checkPeriod("delete_after", c.GetDeleteAfterMs()))
 }
 
 func checkArchivable(rec *fsmpb.Room, c *EnsureRoom) (rejection *Result) {
@@ -147,7 +150,11 @@ func (t *tx) removeOthers(room uint64, rec *fsmpb.Room, staying []uint64) (rejec
 // updateKeyedRoom writes and announces a room if the command changes it. A new
 // room always changes, because it has no rules yet.
 func (t *tx) updateKeyedRoom(room uint64, rec *fsmpb.Room, c *EnsureRoom) {
-	rules := keyedRules(cmp.Or(c.Rules, rec.Rules, &Rules{}))
+	rules := cmp.Or(c.Rules, rec.Rules, &Rules{})
+	if c.RulesMask != 0 {
+		rules = MergeFields(rec.Rules, c.Rules, c.RulesMask)
+	}
+	rules = keyedRules(rules)
 
 	former := t.details(room)
 	details := proto.CloneOf(former)
@@ -160,12 +167,16 @@ func (t *tx) updateKeyedRoom(room uint64, rec *fsmpb.Room, c *EnsureRoom) {
 	}
 
 	beginsRecord := c.KeepVersions && !rec.KeepsVersions
+	changesLifetime := c.DeleteAfterMs != nil && *c.DeleteAfterMs != rec.DeleteAfterMs
 	if !proto.Equal(details, former) {
 		details.Payer = t.payer()
-	} else if proto.Equal(rules, rec.Rules) && !beginsRecord {
+	} else if proto.Equal(rules, rec.Rules) && !beginsRecord && !changesLifetime {
 		return
 	}
 
+	if changesLifetime {
+		t.setLifetime(room, rec, *c.DeleteAfterMs)
+	}
 	if beginsRecord {
 		rec.KeepsVersions = true
 		details.RecordKeepingTimeMs = t.newestTime(details.RecordKeepingTimeMs)

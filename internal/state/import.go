@@ -154,8 +154,10 @@ func checkImport(c *ImportMessages) *Result {
 		return malformed("a member is not among the users of the import")
 	case len(c.Accounts) > 0 && len(c.Messages)+len(c.Memberships)+len(c.Members) > 0:
 		return malformed("the import contains both accounts and the content of a room")
+	case c.Details.GetDeleteAfterMs() != 0 && c.RoomKey == "":
+		return invalid("only a room with a key can have a lifetime; omit delete_after, or use room_key")
 	}
-	return checkRules(c.Details.GetRules())
+	return cmp.Or(checkRules(c.Details.GetRules()), checkPeriod("delete_after", c.Details.GetDeleteAfterMs()))
 }
 
 func checkImportedMessage(m *ImportedMessage, isUnknown func(user uint32) bool) *Result {
@@ -304,6 +306,7 @@ func (im *importer) describeRoom(c *ImportedDetails) (rejection *Result) {
 	details.Data = c.Data
 	room.rec.HadAudience = c.HidesAudience
 	room.rec.ArchivedForAll = c.Archived
+	im.setLifetime(room.id, room.rec, c.DeleteAfterMs)
 	switch {
 	case c.Rules == nil:
 	case room.rec.Keyed:
@@ -625,6 +628,7 @@ func (im *importer) writeMessages() {
 		im.room.changed = true
 	}
 	if im.room.changed {
+		im.restartLifetime(im.room.rec)
 		im.recordImport(im.room.id, im.room.rec)
 		im.noteRetentionChange(im.room.id)
 	}

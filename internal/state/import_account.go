@@ -21,7 +21,7 @@ func checkImportedAccount(c *ImportedAccount, isUnknown func(user uint32) bool) 
 	case len(c.Blocked) > MaxBlocked:
 		return tooMany("blocked", MaxBlocked)
 	}
-	return checkProfile("", c.AvatarUri)
+	return cmp.Or(checkProfile("", c.AvatarUri), checkImportedRestriction(c.Mute), checkImportedRestriction(c.Ban))
 }
 
 // importAccounts carries out an ImportMessages that has accounts in place of a
@@ -47,6 +47,7 @@ func (im *importer) importAccounts() *Result {
 				im.describeAccount(account, c)
 			}
 			im.blockImported(account, c.Blocked)
+			im.muteImportedEverywhere(account, c.Mute)
 		}
 	}
 
@@ -85,7 +86,7 @@ func (im *importer) describeAccount(account uint64, c *ImportedAccount) {
 	now := im.batch.meta.TimeMs
 	a.Kind = c.Kind
 	a.HostBot = c.Kind == Bot && c.HostBot
-	a.Disabled = c.Disabled
+	a.Disabled = c.Disabled && !im.hasEnded(c.Ban)
 	a.HidePresence = c.HidePresence
 	a.HideReadMarkers = c.HideReadMarkers
 	a.RejectNewContacts = c.RejectNewContacts
@@ -104,6 +105,10 @@ func (im *importer) describeAccount(account uint64, c *ImportedAccount) {
 	profile.StorageKey = c.StorageKey
 	im.adoptFiles(account, appendFileID(nil, c.AvatarUri))
 	im.put(profileKey(account), profile)
+
+	if a.Disabled {
+		im.restrictImported(RestrictionID{Everywhere, Ban, account}, c.Ban)
+	}
 }
 
 // pastTime returns a time of the source, or now if it is missing or later.

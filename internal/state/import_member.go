@@ -22,8 +22,10 @@ func checkImportedMembership(c *ImportedMembership, isUnknown func(user uint32) 
 		return invalid("restricted_by is not a role; use MODERATOR, OWNER or NOBODY")
 	case level < 0 || level > NotifyNone:
 		return invalid("the notification level is unknown; use ALL, MENTIONS or NONE")
+	case c.Mute != nil && (c.Role != 0 || c.ThreadRoot != 0), c.Ban != nil && c.Role != RoleBanned:
+		return malformed("a restriction does not fit the role of its membership")
 	}
-	return nil
+	return cmp.Or(checkImportedRestriction(c.Mute), checkImportedRestriction(c.Ban))
 }
 
 // addMembership gives a user a role, or lets the user follow a thread. It does
@@ -47,6 +49,8 @@ func (im *importer) addMembership(c *ImportedMembership) ImportOutcome {
 		m = im.follower(account, to.id)
 	}
 	switch {
+	case c.Mute != nil:
+		return im.muteImported(account, m, c.Mute)
 	case c.Role == 0 && !isThread, im.activeAccount(account) == nil, hasTakenPart(m):
 		return ImportExists
 	case im.isLive(to):
@@ -58,7 +62,7 @@ func (im *importer) addMembership(c *ImportedMembership) ImportOutcome {
 	case im.room.rec.Kind == DirectRoom:
 		im.restoreMarker(to, account, m, c)
 	case c.Role == RoleBanned:
-		im.changeRole(to.id, to.rec, account, m, RoleBanned, cmp.Or(c.RestrictedBy, roleOperator))
+		im.banImported(account, m, c)
 	case c.Role == RoleInvited:
 		im.inviteImported(account, m, c.Inviter)
 	case !im.mayJoin(account, to.rec):

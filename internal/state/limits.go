@@ -106,6 +106,12 @@ const (
 	// MaxReportReason is the maximum size of the reason or the resolution of a
 	// report in bytes.
 	MaxReportReason = 1 << 10
+	// MaxRestrictionReason is the maximum size of the reason of a mute or a ban
+	// in bytes.
+	MaxRestrictionReason = 1 << 10
+	// MaxRestrictions is the number of Restriction records of a room at which
+	// its moderators can add no more.
+	MaxRestrictions = 10_000
 	// MaxImportCost is the maximum [ImportCost] of one ImportMessages.
 	MaxImportCost = 2000
 	// MaxSinks is the maximum number of sinks. At this number, a new sink can
@@ -170,6 +176,12 @@ const (
 	// MinRetention is the shortest retention that a room or the cluster can
 	// have.
 	MinRetention = time.Minute
+	// MinRestriction and MaxRestriction limit the duration of a mute or a ban
+	// that has an end.
+	MinRestriction, MaxRestriction = time.Second, 3650 * 24 * time.Hour
+	// EndedRoomMemory is the time after its deletion at which the state forgets
+	// a room with a lifetime. The room's reports must have expired by then.
+	EndedRoomMemory = reportLifetime
 	// OperationWindow is the time for which an operation ID is remembered, in
 	// log time. Older IDs are rejected, so that no retry is carried out twice.
 	OperationWindow = 24 * time.Hour

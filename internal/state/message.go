@@ -72,6 +72,7 @@ func (t *tx) addMessage(a *access, c *SendMessage) *Result {
 		}
 		msg.StreamState = StreamOpen
 		msg.AppendTimeMs = msg.TimeMs
+		t.noteOpenStream(cmp.Or(a.rec.Parent, a.room))
 	}
 	if r := t.attachFiles(a.room, a.rec.LastSeq+1, msg, c.Attachments); r != nil {
 		return r
@@ -106,6 +107,7 @@ func (t *tx) addMessage(a *access, c *SendMessage) *Result {
 	}
 	if a.isThread() {
 		t.countReplies(a.room, a.rec, 1)
+		t.noteReply(a)
 	}
 	return t.roomResult(a.room, a.rec.LastSeq)
 }
@@ -197,7 +199,7 @@ func (t *tx) writeNewMessage(a *access, msg *fsmpb.Message) {
 		}
 		e.Object = newMessage(room, seq, msg, t.accountName)
 	}
-	e.Name = t.accountName(t.account)
+	e.Name = t.actorRecord().GetName()
 	e.Parent = a.rec.Parent
 	e.Restricted = a.isThread() && a.parent.Rules.GetHideHistory()
 	e.subscribersOnly = isHiddenFromSinks(msg)

@@ -327,6 +327,7 @@ func (v *View) FollowedThreads(account, room, above uint64, limit int, f func(Ro
 func (v *View) threadView(a *access) Room {
 	r := newRoom(a.room, a.rec, &fsmpb.RoomDetails{})
 	r.Role = a.role
+	r.Restriction = v.restrictionOfMember(a.rec.Parent, a.account, a.parentMember)
 	m := a.member
 	if m.Left {
 		m = proto.CloneOf(m)               // see readRecord

@@ -7,6 +7,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"example.com/chat/internal/base/chaterr"
+	"example.com/chat/internal/base/cursor"
 	"example.com/chat/internal/state/fsmpb"
 )
 
@@ -79,12 +80,16 @@ func (t *tx) keepDeleted(m *openedMessage) {
 }
 
 func (t *tx) newVersion(content *fsmpb.Message, editor uint64) *fsmpb.Version {
-	return &fsmpb.Version{
+	version := &fsmpb.Version{
 		Content:       content,
 		ReplaceTimeMs: t.batch.meta.TimeMs,
 		Editor:        editor,
 		ByApplication: editor == 0 || t.byApplication,
 	}
+	if t.batch.meta.Level >= 4 {
+		version.ReplaceIndex = t.batch.meta.Index
+	}
+	return version
 }
 
 // addVersion writes the next version of a message. The caller writes the message.
@@ -137,6 +142,25 @@ func (r *reader) version(room, seq uint64, number uint32) *fsmpb.Version {
 	version := new(fsmpb.Version)
 	r.get(versionKey(room, seq, number), version)
 	return version
+}
+
+// readableVersions returns the earlier contents of a message that a member
+// could have read, because they were replaced after the member had joined.
+// Without the index of its replacement, a version counts if the message is
+// newer than the join.
+func (r *reader) readableVersions(meta *fsmpb.Meta, a *access, seq uint64, m *fsmpb.Message) (contents []*fsmpb.Message) {
+	if meta.Level < 4 {
+		return nil
+	}
+
+	joined := a.parentMember.Index
+	isNewer := m.ImportKey == 0 && cursor.At(m.Index, m.Number).After(cursor.At(joined, a.parentMember.Number))
+	for n := uint32(1); n <= m.Versions; n++ {
+		if version := r.version(a.room, seq, n); version.Content != nil && (isNewer || version.ReplaceIndex > joined) {
+			contents = append(contents, version.Content)
+		}
+	}
+	return contents
 }
 
 // Version is the content that an edit or a deletion has replaced.

@@ -44,6 +44,8 @@ type model struct {
 
 	deletedKinds map[string]AccountKind // of the last deleted account with each name
 	erasable     map[string]int64       // the time of the last deletion without an erasure, by name
+
+	restrictions map[RestrictionID]*modelRestriction
 }
 
 type modelAccount struct {
@@ -85,6 +87,7 @@ func newModel() *model {
 		importedRooms: map[string]uint64{},
 		importedUsers: map[string]uint64{},
 		files:         map[string]*modelFile{},
+		restrictions:  map[RestrictionID]*modelRestriction{},
 	}
 }
 
@@ -95,6 +98,7 @@ func (m *model) newID() uint64 {
 
 // apply returns the result of a command, without its position and time.
 func (m *model) apply(actor Actor, operationID []byte, payload proto.Message) *Result {
+	m.endDueRestrictions()
 	if isHostPayload(payload) && actor != (Actor{}) {
 		return newRejection(fsmpb.Reason_REASON_NOT_ALLOWED)
 	}
@@ -112,6 +116,10 @@ func (m *model) apply(actor Actor, operationID []byte, payload proto.Message) *R
 	}
 
 	m.actor = actor.Account
+	if actor != (Actor{}) && m.isMuted(actor.Account, payload) {
+		return newRejection(fsmpb.Reason_REASON_MUTED)
+	}
+
 	r := &Result{}
 	r.Reason = m.applyPayload(actor, payload, r)
 	if r.Reason != fsmpb.Reason_REASON_UNSPECIFIED {
@@ -119,6 +127,7 @@ func (m *model) apply(actor Actor, operationID []byte, payload proto.Message) *R
 	}
 
 	m.endRights()
+	m.followRestrictions(payload, r)
 	m.done[string(operationID)] = r
 	if _, ok := payload.(*RecordRejection); ok {
 		m.done[string(operationID)] = newRejection(fsmpb.Reason_REASON_NOT_ALLOWED)
@@ -189,7 +198,12 @@ func (m *model) applyPayload(actor Actor, payload proto.Message, r *Result) fsmp
 	case *RenewSession:
 		m.accounts[actor.Account].hasLoggedIn = true
 		return 0
-	case *RecordRejection, *ExpireGuest, *CleanRevocation, *ExpireOperations:
+	case *RecordRejection, *ExpireGuest, *CleanRevocation, *ExpireOperations, *ExpireRestrictions:
+		return 0
+	case *ForgetRoom: // the generator cleans no room with a key
+		return 0
+	case *ExpireRooms:
+		m.expireRooms(p.BeforeMs)
 		return 0
 	case *ExpireInvitations:
 		for _, room := range m.rooms {
@@ -326,6 +340,8 @@ func (m *model) applyPayload(actor Actor, payload proto.Message, r *Result) fsmp
 	case *MarkRead:
 		r.Room = p.Room
 	case *SetRole:
+		r.Room = p.Room
+	case *Restrict:
 		r.Room = p.Room
 	case *UpdateRoom:
 		r.Room = p.Room
@@ -631,6 +647,7 @@ func modeledPart(t testing.TB, r *Result) *Result {
 	r.FreedSpace = false
 	r.ExtraBytes = 0
 	r.Detail = ""
+	r.Restriction = nil
 	return r
 }
 

@@ -45,7 +45,8 @@ func (m *model) checkReaders(h *harness, v *View) {
 			if room.parent != nil {
 				sender = cmp.Or(room.parent.rules.GetThreadReply(), sender)
 			}
-			check("CheckSignal", succeeds(v.CheckSignal(account, id)), reads && room.role(account) >= sender)
+			isMuted := m.isMuted(account, &SendMessage{Target: ToRoom(id)})
+			check("CheckSignal", succeeds(v.CheckSignal(account, id)), reads && room.role(account) >= sender && !isMuted)
 		}
 	}
 }

@@ -86,6 +86,8 @@ func (m *model) applyAdmin(actor Actor, payload proto.Message, r *Result) fsmpb.
 			return fsmpb.Reason_REASON_NO_SUCH_MESSAGE
 		}
 		m.deleteMessage(room, &room.messages[seq-1])
+	case *AdminRestrict:
+		return m.adminRestrict(p.Restrict, r)
 	case *AdminSetRecordKeeping:
 		r.Room = p.Room
 		return m.setRecordKeeping(p)

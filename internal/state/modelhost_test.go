@@ -46,6 +46,8 @@ func (m *model) ensureRoom(p *EnsureRoom, r *Result) fsmpb.Reason {
 	switch {
 	case p.RemoveOthers && len(p.Members) == 0:
 		return fsmpb.Reason_REASON_INVALID
+	case p.MustExist && m.roomByKey(p.Key) == 0:
+		return fsmpb.Reason_REASON_NO_SUCH_ROOM
 	case slices.ContainsFunc(members, func(name string) bool { return m.accountIDs[name] == 0 }):
 		return fsmpb.Reason_REASON_NO_SUCH_USER
 	}
@@ -57,7 +59,16 @@ func (m *model) ensureRoom(p *EnsureRoom, r *Result) fsmpb.Reason {
 	room := m.rooms[r.Room]
 	room.name = p.Key
 	room.key = p.Key
-	room.rules = &Rules{Invite: cmp.Or(cmp.Or(p.Rules, room.rules).GetInvite(), fsmpb.Role_ROLE_NOBODY)}
+	rules := cmp.Or(p.Rules, room.rules)
+	invite := rules.GetInvite()
+	if p.RulesMask != 0 { // the generator selects only set_slow_mode
+		invite = room.rules.GetInvite()
+	}
+	room.rules = &Rules{Invite: cmp.Or(invite, fsmpb.Role_ROLE_NOBODY), SetSlowMode: rules.GetSetSlowMode()}
+	if p.DeleteAfterMs != nil && *p.DeleteAfterMs != room.deleteAfterMS {
+		room.deleteAfterMS = *p.DeleteAfterMs
+		room.idleSinceMS = m.nowMS
+	}
 	setIfPresent(&room.topic, p.Topic)
 	if p.AvatarUri != nil {
 		m.setAvatar(0, &room.avatar, *p.AvatarUri) // which is not a file, and cannot fail

@@ -127,7 +127,7 @@ func (m *model) changeMessage(room *modelRoom, account, seq uint64, payload prot
 	case *AppendMessage, *StopMessage:
 		return m.changeStream(room, account, msg, payload)
 	}
-	if msg.deleted {
+	if _, isReport := payload.(*ReportMessage); msg.deleted && (!isReport || !room.hasReadableVersion(account, msg)) {
 		return fsmpb.Reason_REASON_NO_SUCH_MESSAGE
 	}
 

@@ -15,6 +15,7 @@ type modelVersion struct {
 	files      []string
 	editor     uint64
 	deleted    bool
+	joins      int // of the room so far, or 0 for an imported version
 }
 
 func (m *model) setRecordKeeping(p *AdminSetRecordKeeping) fsmpb.Reason {
@@ -42,7 +43,7 @@ func (m *model) keepEdited(room *modelRoom, before modelMessage, after *modelMes
 		return fmt.Sprintln(m.text, m.data, m.attachments, m.mentions, m.everyone)
 	}
 	if room.top().keepsVersions && describe(&before) != describe(after) {
-		after.versions = append(after.versions, modelVersion{before.text, before.data, before.files, m.actor, false})
+		after.versions = append(after.versions, modelVersion{before.text, before.data, before.files, m.actor, false, room.top().joins})
 	}
 }
 
@@ -50,7 +51,7 @@ func (m *model) keepEdited(room *modelRoom, before modelMessage, after *modelMes
 func (m *model) deleteMessage(room *modelRoom, msg *modelMessage) {
 	versions := msg.versions
 	if room.top().keepsVersions && !msg.deleted {
-		versions = append(versions, modelVersion{msg.text, msg.data, msg.files, m.actor, true})
+		versions = append(versions, modelVersion{msg.text, msg.data, msg.files, m.actor, true, room.top().joins})
 		room.top().editors = append(room.top().editors, m.actor)
 	}
 	msg.delete()

@@ -28,6 +28,8 @@ type modelRoom struct {
 
 	editors []uint64 // who have deleted a message while the room kept versions
 
+	deleteAfterMS, idleSinceMS int64
+
 	avatarFromHost        bool
 	keepsVersions, isHeld bool
 	outlivesUsers         bool // a direct room has kept versions when its last user was deleted
@@ -254,7 +256,7 @@ func (m *model) changeRoom(account uint64, payload proto.Message, r *Result) fsm
 		return fsmpb.Reason_REASON_NO_SUCH_ROOM
 	}
 	switch payload.(type) {
-	case *JoinRoom, *LeaveRoom, *SetRole, *DeleteRoom, *UpdateRoom, *ArchiveRoom:
+	case *JoinRoom, *LeaveRoom, *SetRole, *DeleteRoom, *UpdateRoom, *ArchiveRoom, *Restrict:
 		if room.parent != nil {
 			return fsmpb.Reason_REASON_NO_SUCH_ROOM
 		}
@@ -310,6 +312,8 @@ func (m *model) changeRoom(account uint64, payload proto.Message, r *Result) fsm
 		}
 	case *SetRole:
 		return m.setRole(room, account, p)
+	case *Restrict:
+		return m.moderate(room, account, p, r)
 	case *DeleteRoom:
 		switch {
 		case room.isDirect():
@@ -322,6 +326,9 @@ func (m *model) changeRoom(account uint64, payload proto.Message, r *Result) fsm
 		}
 		room.deleted = true
 	case *UpdateRoom:
+		if p.RulesMask == slowModeMask && !room.isDirect() && role != RoleOwner {
+			return room.setSlowMode(role)
+		}
 		p = withAllRules(p, room.rules)
 		switch {
 		case room.isDirect():

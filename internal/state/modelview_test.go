@@ -35,6 +35,7 @@ func (m *model) checkViews(h *harness) {
 	m.checkStreams(h, v)
 	m.checkVersions(h, v)
 	m.checkReaders(h, v)
+	m.checkRestrictions(h, v)
 
 	for id, room := range m.rooms {
 		if room.parent != nil {

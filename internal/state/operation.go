@@ -212,3 +212,11 @@ func minULID(ms int64) []byte {
 	timestamp := binary.BigEndian.AppendUint64(nil, uint64(max(ms, 0)))[2:] // 48 bits
 	return append(timestamp, make([]byte, 10)...)
 }
+
+// ExtendedRequestHash is [RequestHash] for a request with more arguments than
+// the payload of its command has.
+func ExtendedRequestHash(c *Command, arguments string) []byte {
+	d := decodedCommand{command: c, kind: commandKinds[c.Kind]}
+	requestHash := d.newRequestHash(append(RequestHash(c), arguments...))
+	return requestHash[:]
+}

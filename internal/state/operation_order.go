@@ -44,8 +44,8 @@ func (t *tx) newestTime(storedMS int64) int64 {
 // otherwise records the time of the command. It runs after all other writes.
 //
 // Two calls need an order only if one of them has RemoveOthers, or if both have
-// Archived. Other calls only add members, which works in any order, and the last
-// one to arrive sets the details.
+// Archived or a lifetime. Other calls only add members, which works in any
+// order, and the last one to arrive sets the details.
 func (t *tx) orderEnsureRoom(room uint64, c *EnsureRoom) (rejection *Result) {
 	if t.operationTimeMS == 0 {
 		return nil
@@ -59,6 +59,9 @@ func (t *tx) orderEnsureRoom(room uint64, c *EnsureRoom) (rejection *Result) {
 	if c.Archived != nil {
 		newest = max(newest, details.ArchiveTimeMs)
 	}
+	if c.DeleteAfterMs != nil {
+		newest = max(newest, details.LifetimeTimeMs)
+	}
 	if t.isOvertaken(newest) && len(t.changes) > 0 {
 		return overtaken("room")
 	}
@@ -69,6 +72,9 @@ func (t *tx) orderEnsureRoom(room uint64, c *EnsureRoom) (rejection *Result) {
 	}
 	if c.Archived != nil {
 		details.ArchiveTimeMs = t.newestTime(details.ArchiveTimeMs)
+	}
+	if c.DeleteAfterMs != nil {
+		details.LifetimeTimeMs = t.newestTime(details.LifetimeTimeMs)
 	}
 	t.put(detailsKey(room), details)
 	return nil

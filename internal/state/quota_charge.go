@@ -21,6 +21,8 @@ const (
 	heldNameBytes  = 96 // of the former name of a renamed public room
 	operationBytes = 96
 	importedBytes  = 32 // of an imported message, in addition
+
+	restrictionBytes = 192 // without its reason
 )
 
 // charge is the number of bytes that a record or a command adds to the usage of
@@ -75,6 +77,10 @@ var chargeRules = [256]chargeRule{
 	}},
 	keyReport: {of: func(r *reader, k, v []byte) charge {
 		return charge{decodeAs[fsmpb.Report](r, k, v).Reporter, int64(len(v))}
+	}},
+	keyRestriction: {of: func(r *reader, k, v []byte) charge {
+		rec := decodeAs[fsmpb.Restriction](r, k, v)
+		return charge{rec.Moderator, restrictionBytes + int64(len(rec.Reason))}
 	}},
 }
 

@@ -23,6 +23,7 @@ func (h *harness) checkUsage() {
 	h.checkFileRecords()
 	h.checkVersionRecords()
 	h.checkPushTokens()
+	h.checkModerationRecords()
 
 	r := &reader{store: h.db}
 	got := map[uint64]int64{}

@@ -39,6 +39,7 @@ var reasonErrors = map[fsmpb.Reason]error{
 	fsmpb.Reason_REASON_STREAM_ENDED:          chaterr.ErrStreamEnded,
 	fsmpb.Reason_REASON_LEGAL_HOLD:            chaterr.ErrLegalHold,
 	fsmpb.Reason_REASON_CHANGED_ELSEWHERE:     chaterr.ErrChangedElsewhere,
+	fsmpb.Reason_REASON_MUTED:                 chaterr.ErrMuted,
 
 	fsmpb.Reason_REASON_FILE_IN_USE: fmt.Errorf(
 		"%w: another message or an avatar already has the file; upload it again", chaterr.ErrInvalid),
@@ -89,7 +90,21 @@ func Err(r *Result) error {
 	if r.RetryDelayMs > 0 {
 		err = &chaterr.DelayError{Err: err, Delay: time.Duration(r.RetryDelayMs) * time.Millisecond}
 	}
+	if r.Restriction != nil {
+		err = newRestrictionError(err, r.Restriction)
+	}
 	return err
+}
+
+func newRestrictionError(err error, n *fsmpb.RestrictionNotice) error {
+	restricted := &chaterr.RestrictionError{Err: err, Reason: n.Reason}
+	if n.Room != Everywhere {
+		restricted.RoomID = fmt.Sprint("r", n.Room)
+	}
+	if n.EndTimeMs != 0 {
+		restricted.EndTime = time.UnixMilli(n.EndTimeMs)
+	}
+	return restricted
 }
 
 // newRejection returns the result of a command that was rejected and changes

@@ -59,6 +59,7 @@ const (
 	keyWords            = 'W' // hashes of the words of messages; derived data, see message_words.go
 	keyVersion          = 'V' // content that an edit or a deletion has replaced
 	keyKeptMessage      = 'X' // removed message that a sink has not reached, see event_sinkkept.go
+	keyRestriction      = 'q' // mute, or end and reason of a ban
 )
 
 // recordKind describes one kind of record.
@@ -189,6 +190,7 @@ var recordKinds = [256]recordKind{
 		value:    new(fsmpb.Message),
 		uncached: true,
 	},
+	keyRestriction: {name: "Restriction", key: "room, kind, account", keySize: 24, value: new(fsmpb.Restriction)},
 }
 
 // isCached reports whether the cache holds the record under a key.

@@ -32,6 +32,8 @@ type cache struct {
 	limit      int                // of young
 	dirty      [256][]*cacheEntry // written by the current batch, by the first byte of the key
 	listStarts listStarts
+
+	streamRooms map[uint64]bool // see mayHaveOpenStream
 }
 
 // cacheEntry is the value of a key. A write replaces the value. Only

@@ -116,6 +116,24 @@ func parseFollowerKey(k []byte) (thread uint64) { return lastNumber(k) }
 func followedKey(account, slot uint64) []byte { return key(keyFollowed, account, slot) }
 func followedPrefix(account uint64) []byte    { return key(keyFollowed, account) }
 
+// Restrictions. Their room may be Everywhere.
+
+func restrictionKey(id RestrictionID) []byte { return appendRestrictionID(key(keyRestriction), id) }
+
+func restrictionPrefix(room uint64, kind RestrictionKind) []byte {
+	return key(keyRestriction, room, uint64(kind))
+}
+
+// parseRestrictionKey also accepts an imposedKey and a restrictionEndKey.
+func parseRestrictionKey(k []byte) RestrictionID {
+	k = k[len(k)-1-3*8:]
+	return RestrictionID{keyNumber(k, 0), RestrictionKind(keyNumber(k, 1)), keyNumber(k, 2)}
+}
+
+func appendRestrictionID(prefix []byte, id RestrictionID) []byte {
+	return appendNumbers(prefix, id.Room, uint64(id.Kind), id.Account)
+}
+
 // Messages and files.
 
 func messageKey(room, seq uint64) []byte          { return key(keyMessage, room, seq) }
@@ -250,6 +268,12 @@ const (
 	listEdited         = 29 // rooms with a version of another sender's message that names an account as its editor
 	listKeptUntil      = 30 // kept messages, by the position of their last event
 	listPredecessors   = 31 // clusters from which restores have made this one; see event_cursor.go
+
+	listMuted           = 33 // rooms in which an account is muted
+	listImposed         = 34 // restrictions that an account has imposed
+	listRestrictionEnds = 35 // restrictions, by their end
+	listLifetimes       = 36 // rooms with a lifetime, by their earliest possible end
+	listEndedRooms      = 37 // cleaned rooms with a lifetime, by the time of their deletion
 )
 
 func allListsPrefix(owner uint64) []byte         { return key(keyList, owner) }
@@ -351,6 +375,13 @@ func requestedPrefix(account uint64) []byte    { return key(keyList, account, li
 func editedKey(account, room uint64) []byte { return key(keyList, account, listEdited, room) }
 func editedPrefix(account uint64) []byte    { return key(keyList, account, listEdited) }
 
+func mutedKey(account, room uint64) []byte { return key(keyList, account, listMuted, room) }
+func mutedPrefix(account uint64) []byte    { return key(keyList, account, listMuted) }
+
+func imposedKey(moderator uint64, id RestrictionID) []byte {
+	return appendRestrictionID(key(keyList, moderator, listImposed), id)
+}
+
 // Lists of the cluster, whose owner is 0.
 
 func deletedRoomKey(room uint64) []byte { return key(keyList, 0, listDeletedRooms, room) }
@@ -364,6 +395,28 @@ func retentionPrefix() []byte         { return key(keyList, 0, listRetention) }
 
 func legalHoldKey(room uint64) []byte { return key(keyList, 0, listLegalHolds, room) }
 func legalHoldPrefix() []byte         { return key(keyList, 0, listLegalHolds) }
+
+func restrictionEndKey(endMS int64, id RestrictionID) []byte {
+	return appendRestrictionID(key(keyList, 0, listRestrictionEnds, uint64(endMS)), id)
+}
+
+func restrictionEndPrefix() []byte { return key(keyList, 0, listRestrictionEnds) }
+
+func parseRestrictionEndKey(k []byte) (endMS int64, id RestrictionID) {
+	return int64(keyNumber(k, 2)), parseRestrictionKey(k)
+}
+
+func lifetimeKey(timeMS int64, room uint64) []byte {
+	return key(keyList, 0, listLifetimes, uint64(timeMS), room)
+}
+
+func lifetimePrefix() []byte { return key(keyList, 0, listLifetimes) }
+
+func endedRoomKey(deleteTimeMS int64, room uint64) []byte {
+	return key(keyList, 0, listEndedRooms, uint64(deleteTimeMS), room)
+}
+
+func endedRoomPrefix() []byte { return key(keyList, 0, listEndedRooms) }
 
 func keptUntilKey(p Position, room, seq uint64) []byte {
 	return key(keyList, 0, listKeptUntil, p.Index, uint64(p.Number), room, seq)

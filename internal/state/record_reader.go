@@ -27,8 +27,9 @@ type reader struct {
 
 	readCount *atomic.Int64 // nil except in tests; see State.CountReads
 
-	// Only an open View has the next three fields.
+	// Only an open View has the next four fields.
 
+	clock         Clock // see View.SetClock
 	shared        *viewcache.Cache
 	applied       uint64             // log index of the store
 	idleIterators []*pebble.Iterator // see openIterator

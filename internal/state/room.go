@@ -119,6 +119,11 @@ func (t *tx) updateRoom(c *UpdateRoom) *Result {
 		return r
 	}
 
+	role := roleOf(rec, t.account, m)
+	if t.batch.meta.Level >= 4 && rec.Kind != DirectRoom && role != RoleOwner && changesOnlySlowMode(c) {
+		return t.setSlowMode(c, rec, role)
+	}
+
 	c = unmaskRules(c, rec.Rules)
 	details := t.details(c.Room)
 	// A form sends its unchanged fields too, so an equal value does not count
@@ -143,7 +148,7 @@ func (t *tx) updateRoom(c *UpdateRoom) *Result {
 	if hasText(c.GetDisplayName(), c.GetTopic(), c.GetAvatarUri(), c.GetData()) {
 		details.Payer = t.payer()
 	}
-	if r := checkRoomUpdate(c, rec, details, roleOf(rec, t.account, m)); r != nil {
+	if r := checkRoomUpdate(c, rec, details, role); r != nil {
 		return r
 	}
 	if r := t.checkRetentionChange(rec, c.Rules); r != nil {
@@ -209,9 +214,9 @@ func (v *View) CheckRoomTexts(account uint64, c *UpdateRoom) error {
 	}
 
 	details := v.details(c.Room)
-	isNew := func(text, old string) bool { return text != "" && text != old }
-	addsText := isNew(c.GetName(), rec.Name) || isNew(c.GetDisplayName(), details.DisplayName) ||
-		isNew(c.GetTopic(), details.Topic) || isNew(c.GetAvatarUri(), details.AvatarUri) || isNew(c.GetData(), details.Data)
+	addsText := isNewText(c.GetName(), rec.Name) || isNewText(c.GetDisplayName(), details.DisplayName) ||
+		isNewText(c.GetTopic(), details.Topic) || isNewText(c.GetAvatarUri(), details.AvatarUri) ||
+		isNewText(c.GetData(), details.Data)
 
 	a := access{rec: rec, parent: rec, role: roleOf(rec, account, m)}
 	if !addsText || a.maySend() || a.role == RoleOwner {
@@ -283,7 +288,8 @@ func (t *tx) joinRoom(c *JoinRoom) *Result {
 	case m != nil && !m.Left:
 		return t.archiveRoom(&ArchiveRoom{Room: c.Room, Restore: true})
 	case m.GetRole() == RoleBanned:
-		return notAllowed("you are banned from this room; ask a moderator to lift the ban")
+		banned := notAllowed("you are banned from this room; ask a moderator to lift the ban")
+		return t.withNotice(banned, RestrictionID{c.Room, Ban, t.account})
 	case t.needsInvitation(rec) && m.GetRole() != RoleInvited:
 		return notAllowed("you need an invitation to this room; ask a moderator")
 	case !t.mayJoin(t.account, rec):
@@ -376,6 +382,8 @@ type Room struct {
 	LegalHold      bool // only set for operators and the application
 	HasVersions    bool // although it keeps none; only set in the lists of operators
 
+	DeleteAfterMS int64 // the lifetime of the room, or 0
+
 	// The fields below depend on the account.
 
 	Role    Role
@@ -397,6 +405,7 @@ type Room struct {
 	LastMessage *Message
 	Settings    *NotificationSettings // nil for the default settings
 	Archived    bool                  // for a thread, whether its parent is archived
+	Restriction Restriction           // for a thread, the one in its parent
 }
 
 func newRoom(id uint64, rec *fsmpb.Room, d *fsmpb.RoomDetails) Room {
@@ -421,6 +430,7 @@ func newRoom(id uint64, rec *fsmpb.Room, d *fsmpb.RoomDetails) Room {
 		AvatarFromHost: d.AvatarFromHost,
 		HidesAudience:  hasAudience(rec),
 		KeepsVersions:  rec.KeepsVersions,
+		DeleteAfterMS:  rec.DeleteAfterMs,
 	}
 }
 
@@ -435,6 +445,7 @@ func (r Room) WithSight(s Sight) Room {
 func (v *View) roomView(id uint64, rec *fsmpb.Room, account uint64, m *fsmpb.Member) Room {
 	r := newRoom(id, rec, v.details(id))
 	r.Role = roleOf(rec, account, m)
+	r.Restriction = v.restrictionOfMember(id, account, m)
 	switch {
 	case r.Role >= RoleReader:
 		v.addMemberFields(&r, rec, account, m)

@@ -52,6 +52,10 @@ func (t *tx) addMemberAt(room uint64, rec *fsmpb.Room, account uint64, former *f
 		m.Settings = former.Settings
 		m.SettingsIndex = former.SettingsIndex
 		m.SettingsNumber = former.SettingsNumber
+		m.RestrictionIndex = former.RestrictionIndex
+		m.RestrictionNumber = former.RestrictionNumber
+		m.MuteTimeMs = former.MuteTimeMs
+		m.BanTimeMs = former.BanTimeMs
 		changed := lastChange(former)
 		m.ChangeIndex = changed.Index
 		m.ChangeNumber = changed.Number

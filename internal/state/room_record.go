@@ -62,6 +62,7 @@ func (t *tx) setLegalHold(room uint64, rec *fsmpb.Room, isHeld bool) (rejection 
 	}
 
 	rec.LegalHold = isHeld
+	t.listLifetime(room, rec)
 	return nil
 }
 

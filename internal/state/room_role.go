@@ -99,8 +99,11 @@ func (t *tx) setRole(c *SetRole) *Result {
 		t.checkNewOwner(account, old, c.Role),
 	)
 	switch {
+	case rejection == nil && t.undoesRestrict(m, old, c.Role):
+		return overtaken("user")
 	case old == c.Role && isRestriction(old) && rejection == nil:
 		t.confirmRestriction(c.Room, account, m, own)
+		t.makeBanPermanent(c.Room, account, own)
 		return &Result{Room: c.Room}
 	case old == RoleNone && c.Role == RoleNone && !c.EndBan && rejection == nil:
 		t.dismiss(c.Room, rec, account) // which may have a suspended invitation
@@ -245,6 +248,9 @@ func (t *tx) storeRole(room, account uint64, m *fsmpb.Member, r Role) {
 		t.remove(roleKey(room, m.Role, account))
 	}
 
+	if m.Role == RoleBanned && r != RoleBanned {
+		t.forgetBan(room, account, m)
+	}
 	if !isRestriction(r) {
 		m.RestrictedBy = 0
 	}

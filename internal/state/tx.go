@@ -30,6 +30,11 @@ type tx struct {
 	seenSeq *uint64  // Command.SeenSeq
 	preview *Preview // nil unless the tx belongs to View.Preview
 
+	restrictionEndMS int64 // the new Meta.RestrictionEndMs
+
+	knownActor   *fsmpb.Account // see actorRecord
+	knownActorID uint64
+
 	requester      uint64 // on whose behalf the command runs, or 0; see host_requester.go
 	namesRequester bool   // the command itself sets the requester, perhaps to 0
 
@@ -59,6 +64,8 @@ func (t *tx) reset(d decodedCommand) {
 	t.eventsBefore = len(t.batch.events)
 	t.logTimeMS = t.batch.meta.TimeMs
 	t.operationTimeMS = 0
+	t.restrictionEndMS = t.batch.meta.RestrictionEndMs
+	t.knownActor = nil
 
 	t.changes = t.changes[:0]
 	t.index = changeIndex{}
@@ -111,10 +118,12 @@ func (t *tx) run(d decodedCommand) *Result {
 
 // applyPayload carries out the command and adds the log entry to its result.
 func (t *tx) applyPayload(d decodedCommand) *Result {
-	var r *Result
-	if d.command.Expected != nil || t.preview != nil {
+	r := t.checkMute(d)
+	switch {
+	case r != nil:
+	case d.command.Expected != nil || t.preview != nil:
 		r = t.applyWithExpectation(d)
-	} else {
+	default:
 		r = d.kind.apply(t, d.payload)
 	}
 
@@ -133,6 +142,17 @@ func (t *tx) applyPayload(d decodedCommand) *Result {
 	r.Index = t.batch.meta.Index
 	r.TimeMs = t.batch.meta.TimeMs
 	return r
+}
+
+// actorRecord returns the actor's account as it was at the first call, or nil.
+// A message needs it for checkMute and for the sender's name, and so reads it
+// once.
+func (t *tx) actorRecord() *fsmpb.Account {
+	if t.knownActor == nil || t.knownActorID != t.account {
+		t.knownActor = t.reader.account(t.account)
+		t.knownActorID = t.account
+	}
+	return t.knownActor
 }
 
 // put encodes and writes a record.

@@ -122,6 +122,7 @@ func checkRules(r *Rules) *Result {
 		checkRuleRole("rules.mention_everyone", r.GetMentionEveryone()),
 		checkRuleRole("rules.pin", r.GetPin()),
 		checkRuleRole("rules.thread_reply", r.GetThreadReply()),
+		checkRuleRole("rules.set_slow_mode", r.GetSetSlowMode()),
 	)
 }
 
@@ -132,10 +133,30 @@ func checkRuleRole(field string, role Role) *Result {
 	return nil
 }
 
-// checkPeriod checks a retention, or a window for edits or deletions.
+// checkPeriod checks a retention, a lifetime, or a window for edits or
+// deletions.
 func checkPeriod(field string, ms int64) *Result {
 	if ms != 0 && ms < MinRetention.Milliseconds() {
 		return invalid("%s is too short; use 0, or at least %v seconds", field, MinRetention.Seconds())
+	}
+	return nil
+}
+
+// ValidateRestrict returns an error that names the field of a command which is
+// outside its limits, or nil.
+func ValidateRestrict(c *Restrict) error { return Err(checkRestrict(c)) }
+
+func checkRestrict(c *Restrict) *Result {
+	isInRange := c.DurationMs >= MinRestriction.Milliseconds() && c.DurationMs <= MaxRestriction.Milliseconds()
+	switch {
+	case c.Kind != Mute && c.Kind != Ban:
+		return invalid("kind is missing or unknown; use MUTE or BAN")
+	case c.Lift && (c.DurationMs != 0 || c.Reason != ""):
+		return invalid("lift is set together with duration or reason; omit one of them")
+	case c.DurationMs != 0 && !isInRange:
+		return invalid("duration is out of range; use a second to %v days, or 0 for no end", MaxRestriction.Hours()/24)
+	case len(c.Reason) > MaxRestrictionReason:
+		return tooLong("reason", MaxRestrictionReason)
 	}
 	return nil
 }

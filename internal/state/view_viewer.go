@@ -121,9 +121,10 @@ func (w *Viewer) hasMetIn(room, account uint64) bool {
 // invitation that has ended.
 func isOutsider(m *fsmpb.Member) bool { return hasOnlyRole(m) && m.Role != RoleInvited }
 
-// hasOnlyRole reports whether an account has been banned or invited, but has
-// neither been a member nor sent a message. The record of an imported author has
-// no change.
+// hasOnlyRole reports whether an account has been banned, muted or invited, but
+// has neither been a member nor sent a message. The record of an imported
+// author has no change.
 func hasOnlyRole(m *fsmpb.Member) bool {
-	return m.Index == 0 && m.PostedIndex == 0 && m.SentSeq == 0 && m.ChangeIndex != 0
+	hasChange := m.ChangeIndex != 0 || m.MuteTimeMs != 0 || m.BanTimeMs != 0
+	return m.Index == 0 && m.PostedIndex == 0 && m.SentSeq == 0 && hasChange
 }

@@ -41,9 +41,9 @@ type cleanupReplica interface {
 	ProposeInternal(context.Context, proto.Message) (*state.Result, error)
 }
 
-// Cleanup removes expired messages, reports, guests, uploads and held names,
-// the data of deleted rooms and of erased accounts, and what has ended with a
-// right in a room.
+// Cleanup removes expired messages, rooms, restrictions, reports, guests,
+// uploads and held names, the data of deleted rooms and of erased accounts, and
+// what has ended with a right in a room.
 //
 // One command that removes millions of records would delay all other commands.
 // The leader therefore finds the data in its own state, and removes it with
@@ -54,10 +54,12 @@ type Cleanup struct {
 }
 
 // Run makes a pass every minute while this node leads, until ctx ends. Erasures
-// cannot wait for these passes, so eraser.run has a goroutine of its own.
+// and restrictions cannot wait for these passes, so eraser.run and
+// endRestrictions have goroutines of their own.
 func (c *Cleanup) Run(ctx context.Context) {
 	var goroutines sync.WaitGroup
 	goroutines.Go(func() { newEraser(c).run(ctx) })
+	goroutines.Go(func() { c.endRestrictions(ctx) })
 	goroutines.Go(func() { c.runPasses(ctx) })
 	goroutines.Wait()
 }
@@ -87,6 +89,9 @@ func (c *Cleanup) runPass(ctx context.Context, progress *cleanupProgress) error 
 	}
 
 	if err := c.finishRevocations(ctx); err != nil {
+		return err
+	}
+	if err := c.deleteIdleRooms(ctx); err != nil {
 		return err
 	}
 	if err := c.cleanRooms(ctx); err != nil {

@@ -35,6 +35,9 @@ func (c *Cleanup) removeExpiredData(ctx context.Context) error {
 	if err := c.deleteExpiredReports(ctx, now); err != nil {
 		return err
 	}
+	if err := c.forgetEndedRooms(ctx, now); err != nil { // which the reports have needed
+		return err
+	}
 	if err := c.deleteExpiredGuests(ctx, now); err != nil {
 		return err
 	}

@@ -11,7 +11,13 @@ import (
 
 // View returns a view of the state that this node has applied. The caller must
 // close it.
-func (r *Replica) View() (*state.View, error) { return r.options.FSM.View() }
+func (r *Replica) View() (*state.View, error) {
+	v, err := r.options.FSM.View()
+	if err == nil {
+		v.SetClock(r)
+	}
+	return v, err
+}
 
 // Applied returns the index of the last command that this node has applied.
 func (r *Replica) Applied() uint64 { return r.options.FSM.Applied() }

@@ -132,6 +132,12 @@ var (
 	// new contacts. Give up.
 	ErrNotAccepted = errors.New("the user does not accept this")
 
+	// ErrMuted means that the caller is muted, in the room or everywhere, and
+	// so cannot do what other users would see. The metadata end_time, reason
+	// and room_id describe the mute. Keep the user's text, and do not retry
+	// before the end.
+	ErrMuted = errors.New("you are muted")
+
 	// ErrTooLate means that the message is older than the settings of the
 	// cluster allow for an edit or a deletion. Send a new message.
 	ErrTooLate = errors.New(
@@ -324,6 +330,24 @@ type DelayError struct {
 
 func (e *DelayError) Error() string { return fmt.Sprintf("%v: %v left", e.Err, e.Delay) }
 func (e *DelayError) Unwrap() error { return e.Err }
+
+// RestrictionError wraps the error that a mute or a ban of the caller has
+// caused. Its text omits the reason, which must stay out of logs.
+type RestrictionError struct {
+	Err     error
+	RoomID  string    // empty if the restriction applies everywhere
+	EndTime time.Time // zero if the restriction has no end
+	Reason  string
+}
+
+func (e *RestrictionError) Error() string {
+	if e.EndTime.IsZero() {
+		return fmt.Sprintf("%v; the restriction lasts until a moderator or an operator lifts it", e.Err)
+	}
+	return fmt.Sprintf("%v; the restriction ends at %s", e.Err, e.EndTime.UTC().Format(time.RFC3339))
+}
+
+func (e *RestrictionError) Unwrap() error { return e.Err }
 
 // ClusterError is an [ErrOtherCluster] for a call that expects another cluster
 // than that of the node.

@@ -79,6 +79,9 @@ func (m mapping) newStatus(err error) error {
 	if other, ok := errors.AsType[*chaterr.ClusterError](err); ok {
 		f.Metadata = map[string]string{"cluster": other.ID}
 	}
+	if restricted, ok := errors.AsType[*chaterr.RestrictionError](err); ok {
+		f.Metadata = restrictionMetadata(restricted)
+	}
 	if delayed, ok := errors.AsType[*chaterr.DelayError](err); ok {
 		f.RetryDelay = delayed.Delay
 	}

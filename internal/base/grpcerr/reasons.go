@@ -125,6 +125,7 @@ var mappings = []mapping{
 	{chaterr.ErrNotMember, "NOT_MEMBER", codes.PermissionDenied, Rejected, provesNoEffect, 0},
 	{chaterr.ErrNotAllowed, notAllowed, codes.PermissionDenied, Rejected, provesNothing, 0},
 	{chaterr.ErrNotAccepted, "NOT_ACCEPTED", codes.PermissionDenied, Rejected, provesNoEffect, 0},
+	{chaterr.ErrMuted, "MUTED", codes.PermissionDenied, Rejected, provesNoEffect, 0},
 	{chaterr.ErrTooLate, "TOO_LATE", codes.FailedPrecondition, Rejected, provesNoEffect, 0},
 	{chaterr.ErrLegalHold, "LEGAL_HOLD", codes.FailedPrecondition, Rejected, provesNoEffect, 0},
 	{chaterr.ErrRevisionChanged, "REVISION_CHANGED", codes.Aborted, Rejected, provesNoEffect, 0},

@@ -109,6 +109,11 @@ const (
 	Kind_KIND_EXTEND_BACKUP_WINDOW         Kind = 77
 	Kind_KIND_REPLACE_BACKUP_KEY           Kind = 78
 	Kind_KIND_ADMIN_SET_RECORD_KEEPING     Kind = 80
+	Kind_KIND_RESTRICT                     Kind = 82
+	Kind_KIND_ADMIN_RESTRICT               Kind = 83
+	Kind_KIND_EXPIRE_RESTRICTIONS          Kind = 84
+	Kind_KIND_EXPIRE_ROOMS                 Kind = 85
+	Kind_KIND_FORGET_ROOM                  Kind = 86
 )
 
 // Enum value maps for Kind.
@@ -194,6 +199,11 @@ var (
 		77: "KIND_EXTEND_BACKUP_WINDOW",
 		78: "KIND_REPLACE_BACKUP_KEY",
 		80: "KIND_ADMIN_SET_RECORD_KEEPING",
+		82: "KIND_RESTRICT",
+		83: "KIND_ADMIN_RESTRICT",
+		84: "KIND_EXPIRE_RESTRICTIONS",
+		85: "KIND_EXPIRE_ROOMS",
+		86: "KIND_FORGET_ROOM",
 	}
 	Kind_value = map[string]int32{
 		"KIND_UNSPECIFIED":                  0,
@@ -276,6 +286,11 @@ var (
 		"KIND_EXTEND_BACKUP_WINDOW":         77,
 		"KIND_REPLACE_BACKUP_KEY":           78,
 		"KIND_ADMIN_SET_RECORD_KEEPING":     80,
+		"KIND_RESTRICT":                     82,
+		"KIND_ADMIN_RESTRICT":               83,
+		"KIND_EXPIRE_RESTRICTIONS":          84,
+		"KIND_EXPIRE_ROOMS":                 85,
+		"KIND_FORGET_ROOM":                  86,
 	}
 )
 
@@ -397,6 +412,57 @@ func (ImportOutcome) EnumDescriptor() ([]byte, []int) {
 	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{1}
 }
 
+// RestrictionKind is the kind of a restriction.
+type RestrictionKind int32
+
+const (
+	RestrictionKind_RESTRICTION_KIND_UNSPECIFIED RestrictionKind = 0
+	RestrictionKind_RESTRICTION_KIND_MUTE        RestrictionKind = 1
+	// The role ROLE_BANNED in a room, or a disabled account.
+	RestrictionKind_RESTRICTION_KIND_BAN RestrictionKind = 2
+)
+
+// Enum value maps for RestrictionKind.
+var (
+	RestrictionKind_name = map[int32]string{
+		0: "RESTRICTION_KIND_UNSPECIFIED",
+		1: "RESTRICTION_KIND_MUTE",
+		2: "RESTRICTION_KIND_BAN",
+	}
+	RestrictionKind_value = map[string]int32{
+		"RESTRICTION_KIND_UNSPECIFIED": 0,
+		"RESTRICTION_KIND_MUTE":        1,
+		"RESTRICTION_KIND_BAN":         2,
+	}
+)
+
+func (x RestrictionKind) Enum() *RestrictionKind {
+	p := new(RestrictionKind)
+	*p = x
+	return p
+}
+
+func (x RestrictionKind) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (RestrictionKind) Descriptor() protoreflect.EnumDescriptor {
+	return file_raftchat_fsm_v1_entry_proto_enumTypes[2].Descriptor()
+}
+
+func (RestrictionKind) Type() protoreflect.EnumType {
+	return &file_raftchat_fsm_v1_entry_proto_enumTypes[2]
+}
+
+func (x RestrictionKind) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use RestrictionKind.Descriptor instead.
+func (RestrictionKind) EnumDescriptor() ([]byte, []int) {
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{2}
+}
+
 // NotificationLevel selects the messages that notify an account.
 type NotificationLevel int32
 
@@ -435,11 +501,11 @@ func (x NotificationLevel) String() string {
 }
 
 func (NotificationLevel) Descriptor() protoreflect.EnumDescriptor {
-	return file_raftchat_fsm_v1_entry_proto_enumTypes[2].Descriptor()
+	return file_raftchat_fsm_v1_entry_proto_enumTypes[3].Descriptor()
 }
 
 func (NotificationLevel) Type() protoreflect.EnumType {
-	return &file_raftchat_fsm_v1_entry_proto_enumTypes[2]
+	return &file_raftchat_fsm_v1_entry_proto_enumTypes[3]
 }
 
 func (x NotificationLevel) Number() protoreflect.EnumNumber {
@@ -448,7 +514,7 @@ func (x NotificationLevel) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use NotificationLevel.Descriptor instead.
 func (NotificationLevel) EnumDescriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{2}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{3}
 }
 
 // RoomKind is the kind of a room.
@@ -496,11 +562,11 @@ func (x RoomKind) String() string {
 }
 
 func (RoomKind) Descriptor() protoreflect.EnumDescriptor {
-	return file_raftchat_fsm_v1_entry_proto_enumTypes[3].Descriptor()
+	return file_raftchat_fsm_v1_entry_proto_enumTypes[4].Descriptor()
 }
 
 func (RoomKind) Type() protoreflect.EnumType {
-	return &file_raftchat_fsm_v1_entry_proto_enumTypes[3]
+	return &file_raftchat_fsm_v1_entry_proto_enumTypes[4]
 }
 
 func (x RoomKind) Number() protoreflect.EnumNumber {
@@ -509,7 +575,7 @@ func (x RoomKind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use RoomKind.Descriptor instead.
 func (RoomKind) EnumDescriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{3}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{4}
 }
 
 // Role is the role of an account in a room. Each role includes the permissions
@@ -568,11 +634,11 @@ func (x Role) String() string {
 }
 
 func (Role) Descriptor() protoreflect.EnumDescriptor {
-	return file_raftchat_fsm_v1_entry_proto_enumTypes[4].Descriptor()
+	return file_raftchat_fsm_v1_entry_proto_enumTypes[5].Descriptor()
 }
 
 func (Role) Type() protoreflect.EnumType {
-	return &file_raftchat_fsm_v1_entry_proto_enumTypes[4]
+	return &file_raftchat_fsm_v1_entry_proto_enumTypes[5]
 }
 
 func (x Role) Number() protoreflect.EnumNumber {
@@ -581,7 +647,7 @@ func (x Role) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Role.Descriptor instead.
 func (Role) EnumDescriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{4}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{5}
 }
 
 // AccountKind is the kind of an account.
@@ -623,11 +689,11 @@ func (x AccountKind) String() string {
 }
 
 func (AccountKind) Descriptor() protoreflect.EnumDescriptor {
-	return file_raftchat_fsm_v1_entry_proto_enumTypes[5].Descriptor()
+	return file_raftchat_fsm_v1_entry_proto_enumTypes[6].Descriptor()
 }
 
 func (AccountKind) Type() protoreflect.EnumType {
-	return &file_raftchat_fsm_v1_entry_proto_enumTypes[5]
+	return &file_raftchat_fsm_v1_entry_proto_enumTypes[6]
 }
 
 func (x AccountKind) Number() protoreflect.EnumNumber {
@@ -636,7 +702,7 @@ func (x AccountKind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use AccountKind.Descriptor instead.
 func (AccountKind) EnumDescriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{5}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{6}
 }
 
 // Reason is the reason why a command was rejected. A rejected command changes
@@ -686,6 +752,7 @@ const (
 	Reason_REASON_BACKUP_WINDOW_NOT_ALLOWED   Reason = 38
 	Reason_REASON_LEGAL_HOLD                  Reason = 39
 	Reason_REASON_CHANGED_ELSEWHERE           Reason = 40
+	Reason_REASON_MUTED                       Reason = 41
 )
 
 // Enum value maps for Reason.
@@ -732,6 +799,7 @@ var (
 		38: "REASON_BACKUP_WINDOW_NOT_ALLOWED",
 		39: "REASON_LEGAL_HOLD",
 		40: "REASON_CHANGED_ELSEWHERE",
+		41: "REASON_MUTED",
 	}
 	Reason_value = map[string]int32{
 		"REASON_UNSPECIFIED":                 0,
@@ -775,6 +843,7 @@ var (
 		"REASON_BACKUP_WINDOW_NOT_ALLOWED":   38,
 		"REASON_LEGAL_HOLD":                  39,
 		"REASON_CHANGED_ELSEWHERE":           40,
+		"REASON_MUTED":                       41,
 	}
 )
 
@@ -789,11 +858,11 @@ func (x Reason) String() string {
 }
 
 func (Reason) Descriptor() protoreflect.EnumDescriptor {
-	return file_raftchat_fsm_v1_entry_proto_enumTypes[6].Descriptor()
+	return file_raftchat_fsm_v1_entry_proto_enumTypes[7].Descriptor()
 }
 
 func (Reason) Type() protoreflect.EnumType {
-	return &file_raftchat_fsm_v1_entry_proto_enumTypes[6]
+	return &file_raftchat_fsm_v1_entry_proto_enumTypes[7]
 }
 
 func (x Reason) Number() protoreflect.EnumNumber {
@@ -802,7 +871,7 @@ func (x Reason) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Reason.Descriptor instead.
 func (Reason) EnumDescriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{6}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{7}
 }
 
 // Entry is the data of one raft log entry.
@@ -2670,6 +2739,334 @@ func (x *SetRole) GetEndBan() bool {
 	return false
 }
 
+// Restrict mutes or bans an account in a room of the caller, or lifts that
+// restriction. It replaces a restriction of the same kind.
+type Restrict struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Room  uint64                 `protobuf:"varint,1,opt,name=room,proto3" json:"room,omitempty"`
+	// Canonical name of the account.
+	Name string          `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	Kind RestrictionKind `protobuf:"varint,3,opt,name=kind,proto3,enum=raftchat.fsm.v1.RestrictionKind" json:"kind,omitempty"`
+	// 0 means no end.
+	DurationMs    int64  `protobuf:"varint,4,opt,name=duration_ms,json=durationMs,proto3" json:"duration_ms,omitempty"`
+	Reason        string `protobuf:"bytes,5,opt,name=reason,proto3" json:"reason,omitempty"`
+	Lift          bool   `protobuf:"varint,6,opt,name=lift,proto3" json:"lift,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Restrict) Reset() {
+	*x = Restrict{}
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[23]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Restrict) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Restrict) ProtoMessage() {}
+
+func (x *Restrict) ProtoReflect() protoreflect.Message {
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[23]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Restrict.ProtoReflect.Descriptor instead.
+func (*Restrict) Descriptor() ([]byte, []int) {
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{23}
+}
+
+func (x *Restrict) GetRoom() uint64 {
+	if x != nil {
+		return x.Room
+	}
+	return 0
+}
+
+func (x *Restrict) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *Restrict) GetKind() RestrictionKind {
+	if x != nil {
+		return x.Kind
+	}
+	return RestrictionKind_RESTRICTION_KIND_UNSPECIFIED
+}
+
+func (x *Restrict) GetDurationMs() int64 {
+	if x != nil {
+		return x.DurationMs
+	}
+	return 0
+}
+
+func (x *Restrict) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *Restrict) GetLift() bool {
+	if x != nil {
+		return x.Lift
+	}
+	return false
+}
+
+// Restriction is the record of a mute, or of the end and the reason of a ban.
+// Its key contains the room, which is 0 for everywhere, the kind and the
+// account. An import sets only the first four fields.
+type Restriction struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// 0 means no end.
+	EndTimeMs    int64  `protobuf:"varint,1,opt,name=end_time_ms,json=endTimeMs,proto3" json:"end_time_ms,omitempty"`
+	Reason       string `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"`
+	CreateTimeMs int64  `protobuf:"varint,3,opt,name=create_time_ms,json=createTimeMs,proto3" json:"create_time_ms,omitempty"`
+	// Role of the moderator, or ROLE_NOBODY for an operator and the application.
+	Rank Role `protobuf:"varint,4,opt,name=rank,proto3,enum=raftchat.fsm.v1.Role" json:"rank,omitempty"`
+	// Account that has imposed the restriction and is charged for it, or 0.
+	Moderator uint64 `protobuf:"varint,5,opt,name=moderator,proto3" json:"moderator,omitempty"`
+	// For the ban of a reader, the rank that had imposed that role, which returns
+	// with the end of the ban.
+	ReaderRank    Role `protobuf:"varint,6,opt,name=reader_rank,json=readerRank,proto3,enum=raftchat.fsm.v1.Role" json:"reader_rank,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Restriction) Reset() {
+	*x = Restriction{}
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[24]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Restriction) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Restriction) ProtoMessage() {}
+
+func (x *Restriction) ProtoReflect() protoreflect.Message {
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[24]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Restriction.ProtoReflect.Descriptor instead.
+func (*Restriction) Descriptor() ([]byte, []int) {
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{24}
+}
+
+func (x *Restriction) GetEndTimeMs() int64 {
+	if x != nil {
+		return x.EndTimeMs
+	}
+	return 0
+}
+
+func (x *Restriction) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *Restriction) GetCreateTimeMs() int64 {
+	if x != nil {
+		return x.CreateTimeMs
+	}
+	return 0
+}
+
+func (x *Restriction) GetRank() Role {
+	if x != nil {
+		return x.Rank
+	}
+	return Role_ROLE_UNSPECIFIED
+}
+
+func (x *Restriction) GetModerator() uint64 {
+	if x != nil {
+		return x.Moderator
+	}
+	return 0
+}
+
+func (x *Restriction) GetReaderRank() Role {
+	if x != nil {
+		return x.ReaderRank
+	}
+	return Role_ROLE_UNSPECIFIED
+}
+
+// ExpireRestrictions ends some of the restrictions whose end is not after log
+// time. Each entry does that first, and the leader proposes this command if
+// there is no other entry.
+type ExpireRestrictions struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ExpireRestrictions) Reset() {
+	*x = ExpireRestrictions{}
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[25]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ExpireRestrictions) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ExpireRestrictions) ProtoMessage() {}
+
+func (x *ExpireRestrictions) ProtoReflect() protoreflect.Message {
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[25]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ExpireRestrictions.ProtoReflect.Descriptor instead.
+func (*ExpireRestrictions) Descriptor() ([]byte, []int) {
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{25}
+}
+
+// ExpireRooms deletes some of the rooms whose lifetime has ended before a time.
+type ExpireRooms struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	BeforeMs      int64                  `protobuf:"varint,1,opt,name=before_ms,json=beforeMs,proto3" json:"before_ms,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ExpireRooms) Reset() {
+	*x = ExpireRooms{}
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[26]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ExpireRooms) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ExpireRooms) ProtoMessage() {}
+
+func (x *ExpireRooms) ProtoReflect() protoreflect.Message {
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[26]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ExpireRooms.ProtoReflect.Descriptor instead.
+func (*ExpireRooms) Descriptor() ([]byte, []int) {
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{26}
+}
+
+func (x *ExpireRooms) GetBeforeMs() int64 {
+	if x != nil {
+		return x.BeforeMs
+	}
+	return 0
+}
+
+// ForgetRoom removes what CleanRoom has left of a room with a lifetime. It
+// ignores other rooms.
+type ForgetRoom struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Room  uint64                 `protobuf:"varint,1,opt,name=room,proto3" json:"room,omitempty"`
+	// Former members.
+	Accounts []uint64 `protobuf:"varint,2,rep,packed,name=accounts,proto3" json:"accounts,omitempty"`
+	// Whether no further accounts follow.
+	Last          bool `protobuf:"varint,3,opt,name=last,proto3" json:"last,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ForgetRoom) Reset() {
+	*x = ForgetRoom{}
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[27]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ForgetRoom) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ForgetRoom) ProtoMessage() {}
+
+func (x *ForgetRoom) ProtoReflect() protoreflect.Message {
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[27]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ForgetRoom.ProtoReflect.Descriptor instead.
+func (*ForgetRoom) Descriptor() ([]byte, []int) {
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{27}
+}
+
+func (x *ForgetRoom) GetRoom() uint64 {
+	if x != nil {
+		return x.Room
+	}
+	return 0
+}
+
+func (x *ForgetRoom) GetAccounts() []uint64 {
+	if x != nil {
+		return x.Accounts
+	}
+	return nil
+}
+
+func (x *ForgetRoom) GetLast() bool {
+	if x != nil {
+		return x.Last
+	}
+	return false
+}
+
 // UpdateNotificationSettings changes the settings of the caller for a room.
 // For a thread, it also determines whether the caller follows it.
 type UpdateNotificationSettings struct {
@@ -2684,7 +3081,7 @@ type UpdateNotificationSettings struct {
 
 func (x *UpdateNotificationSettings) Reset() {
 	*x = UpdateNotificationSettings{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[23]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2696,7 +3093,7 @@ func (x *UpdateNotificationSettings) String() string {
 func (*UpdateNotificationSettings) ProtoMessage() {}
 
 func (x *UpdateNotificationSettings) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[23]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2709,7 +3106,7 @@ func (x *UpdateNotificationSettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateNotificationSettings.ProtoReflect.Descriptor instead.
 func (*UpdateNotificationSettings) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{23}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *UpdateNotificationSettings) GetRoom() uint64 {
@@ -2746,7 +3143,7 @@ type NotificationSettings struct {
 
 func (x *NotificationSettings) Reset() {
 	*x = NotificationSettings{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[24]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2758,7 +3155,7 @@ func (x *NotificationSettings) String() string {
 func (*NotificationSettings) ProtoMessage() {}
 
 func (x *NotificationSettings) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[24]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2771,7 +3168,7 @@ func (x *NotificationSettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotificationSettings.ProtoReflect.Descriptor instead.
 func (*NotificationSettings) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{24}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *NotificationSettings) GetLevel() NotificationLevel {
@@ -2812,7 +3209,7 @@ type DeleteRoom struct {
 
 func (x *DeleteRoom) Reset() {
 	*x = DeleteRoom{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[25]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2824,7 +3221,7 @@ func (x *DeleteRoom) String() string {
 func (*DeleteRoom) ProtoMessage() {}
 
 func (x *DeleteRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[25]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2837,7 +3234,7 @@ func (x *DeleteRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteRoom.ProtoReflect.Descriptor instead.
 func (*DeleteRoom) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{25}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *DeleteRoom) GetRoom() uint64 {
@@ -2860,7 +3257,7 @@ type TrimRoom struct {
 
 func (x *TrimRoom) Reset() {
 	*x = TrimRoom{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[26]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2872,7 +3269,7 @@ func (x *TrimRoom) String() string {
 func (*TrimRoom) ProtoMessage() {}
 
 func (x *TrimRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[26]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2885,7 +3282,7 @@ func (x *TrimRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TrimRoom.ProtoReflect.Descriptor instead.
 func (*TrimRoom) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{26}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *TrimRoom) GetRoom() uint64 {
@@ -2913,7 +3310,7 @@ type CleanRoom struct {
 
 func (x *CleanRoom) Reset() {
 	*x = CleanRoom{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[27]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2925,7 +3322,7 @@ func (x *CleanRoom) String() string {
 func (*CleanRoom) ProtoMessage() {}
 
 func (x *CleanRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[27]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2938,7 +3335,7 @@ func (x *CleanRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CleanRoom.ProtoReflect.Descriptor instead.
 func (*CleanRoom) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{27}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *CleanRoom) GetRoom() uint64 {
@@ -2961,7 +3358,7 @@ type EraseMessages struct {
 
 func (x *EraseMessages) Reset() {
 	*x = EraseMessages{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[28]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2973,7 +3370,7 @@ func (x *EraseMessages) String() string {
 func (*EraseMessages) ProtoMessage() {}
 
 func (x *EraseMessages) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[28]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2986,7 +3383,7 @@ func (x *EraseMessages) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EraseMessages.ProtoReflect.Descriptor instead.
 func (*EraseMessages) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{28}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *EraseMessages) GetAccount() uint64 {
@@ -3021,7 +3418,7 @@ type CleanAccount struct {
 
 func (x *CleanAccount) Reset() {
 	*x = CleanAccount{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[29]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3033,7 +3430,7 @@ func (x *CleanAccount) String() string {
 func (*CleanAccount) ProtoMessage() {}
 
 func (x *CleanAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[29]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3046,7 +3443,7 @@ func (x *CleanAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CleanAccount.ProtoReflect.Descriptor instead.
 func (*CleanAccount) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{29}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *CleanAccount) GetAccount() uint64 {
@@ -3072,7 +3469,7 @@ type CleanRevocation struct {
 
 func (x *CleanRevocation) Reset() {
 	*x = CleanRevocation{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[30]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3084,7 +3481,7 @@ func (x *CleanRevocation) String() string {
 func (*CleanRevocation) ProtoMessage() {}
 
 func (x *CleanRevocation) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[30]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3097,7 +3494,7 @@ func (x *CleanRevocation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CleanRevocation.ProtoReflect.Descriptor instead.
 func (*CleanRevocation) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{30}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *CleanRevocation) GetRoom() uint64 {
@@ -3131,7 +3528,7 @@ type CleanReactions struct {
 
 func (x *CleanReactions) Reset() {
 	*x = CleanReactions{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[31]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3143,7 +3540,7 @@ func (x *CleanReactions) String() string {
 func (*CleanReactions) ProtoMessage() {}
 
 func (x *CleanReactions) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[31]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3156,7 +3553,7 @@ func (x *CleanReactions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CleanReactions.ProtoReflect.Descriptor instead.
 func (*CleanReactions) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{31}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *CleanReactions) GetRoom() uint64 {
@@ -3204,7 +3601,7 @@ type ExpireOperations struct {
 
 func (x *ExpireOperations) Reset() {
 	*x = ExpireOperations{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[32]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3216,7 +3613,7 @@ func (x *ExpireOperations) String() string {
 func (*ExpireOperations) ProtoMessage() {}
 
 func (x *ExpireOperations) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[32]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3229,7 +3626,7 @@ func (x *ExpireOperations) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpireOperations.ProtoReflect.Descriptor instead.
 func (*ExpireOperations) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{32}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{37}
 }
 
 // Rules contains the lowest role that each action in a room needs. An
@@ -3260,13 +3657,16 @@ type Rules struct {
 	ThreadReply Role `protobuf:"varint,10,opt,name=thread_reply,json=threadReply,proto3,enum=raftchat.fsm.v1.Role" json:"thread_reply,omitempty"`
 	// Whether guests can join without an invitation.
 	GuestsAllowed bool `protobuf:"varint,11,opt,name=guests_allowed,json=guestsAllowed,proto3" json:"guests_allowed,omitempty"`
+	// Changes of only slow_mode_ms. Default: ROLE_MODERATOR, and ROLE_NOBODY in a
+	// room with a key.
+	SetSlowMode   Role `protobuf:"varint,20,opt,name=set_slow_mode,json=setSlowMode,proto3,enum=raftchat.fsm.v1.Role" json:"set_slow_mode,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Rules) Reset() {
 	*x = Rules{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[33]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3278,7 +3678,7 @@ func (x *Rules) String() string {
 func (*Rules) ProtoMessage() {}
 
 func (x *Rules) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[33]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3291,7 +3691,7 @@ func (x *Rules) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rules.ProtoReflect.Descriptor instead.
 func (*Rules) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{33}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Rules) GetSend() Role {
@@ -3371,6 +3771,13 @@ func (x *Rules) GetGuestsAllowed() bool {
 	return false
 }
 
+func (x *Rules) GetSetSlowMode() Role {
+	if x != nil {
+		return x.SetSlowMode
+	}
+	return Role_ROLE_UNSPECIFIED
+}
+
 // SendMessage adds a message to a room.
 type SendMessage struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -3409,7 +3816,7 @@ type SendMessage struct {
 
 func (x *SendMessage) Reset() {
 	*x = SendMessage{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[34]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3421,7 +3828,7 @@ func (x *SendMessage) String() string {
 func (*SendMessage) ProtoMessage() {}
 
 func (x *SendMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[34]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3434,7 +3841,7 @@ func (x *SendMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SendMessage.ProtoReflect.Descriptor instead.
 func (*SendMessage) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{34}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *SendMessage) GetTarget() isSendMessage_Target {
@@ -3603,7 +4010,7 @@ type AppendMessage struct {
 
 func (x *AppendMessage) Reset() {
 	*x = AppendMessage{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[35]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3615,7 +4022,7 @@ func (x *AppendMessage) String() string {
 func (*AppendMessage) ProtoMessage() {}
 
 func (x *AppendMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[35]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3628,7 +4035,7 @@ func (x *AppendMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AppendMessage.ProtoReflect.Descriptor instead.
 func (*AppendMessage) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{35}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *AppendMessage) GetRoom() uint64 {
@@ -3691,7 +4098,7 @@ type StopMessage struct {
 
 func (x *StopMessage) Reset() {
 	*x = StopMessage{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[36]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3703,7 +4110,7 @@ func (x *StopMessage) String() string {
 func (*StopMessage) ProtoMessage() {}
 
 func (x *StopMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[36]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3716,7 +4123,7 @@ func (x *StopMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StopMessage.ProtoReflect.Descriptor instead.
 func (*StopMessage) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{36}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *StopMessage) GetRoom() uint64 {
@@ -3745,7 +4152,7 @@ type InterruptMessages struct {
 
 func (x *InterruptMessages) Reset() {
 	*x = InterruptMessages{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[37]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3757,7 +4164,7 @@ func (x *InterruptMessages) String() string {
 func (*InterruptMessages) ProtoMessage() {}
 
 func (x *InterruptMessages) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[37]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3770,7 +4177,7 @@ func (x *InterruptMessages) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InterruptMessages.ProtoReflect.Descriptor instead.
 func (*InterruptMessages) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{37}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *InterruptMessages) GetMessages() []*InterruptMessages_Message {
@@ -3801,7 +4208,7 @@ type Attachment struct {
 
 func (x *Attachment) Reset() {
 	*x = Attachment{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[38]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3813,7 +4220,7 @@ func (x *Attachment) String() string {
 func (*Attachment) ProtoMessage() {}
 
 func (x *Attachment) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[38]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3826,7 +4233,7 @@ func (x *Attachment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attachment.ProtoReflect.Descriptor instead.
 func (*Attachment) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{38}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Attachment) GetUri() string {
@@ -3909,7 +4316,7 @@ type ReserveFile struct {
 
 func (x *ReserveFile) Reset() {
 	*x = ReserveFile{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[39]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3921,7 +4328,7 @@ func (x *ReserveFile) String() string {
 func (*ReserveFile) ProtoMessage() {}
 
 func (x *ReserveFile) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[39]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3934,7 +4341,7 @@ func (x *ReserveFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReserveFile.ProtoReflect.Descriptor instead.
 func (*ReserveFile) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{39}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *ReserveFile) GetId() string {
@@ -3982,7 +4389,7 @@ type ConfirmFile struct {
 
 func (x *ConfirmFile) Reset() {
 	*x = ConfirmFile{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[40]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3994,7 +4401,7 @@ func (x *ConfirmFile) String() string {
 func (*ConfirmFile) ProtoMessage() {}
 
 func (x *ConfirmFile) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[40]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4007,7 +4414,7 @@ func (x *ConfirmFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConfirmFile.ProtoReflect.Descriptor instead.
 func (*ConfirmFile) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{40}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *ConfirmFile) GetId() string {
@@ -4057,7 +4464,7 @@ type AbandonFiles struct {
 
 func (x *AbandonFiles) Reset() {
 	*x = AbandonFiles{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[41]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4069,7 +4476,7 @@ func (x *AbandonFiles) String() string {
 func (*AbandonFiles) ProtoMessage() {}
 
 func (x *AbandonFiles) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[41]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4082,7 +4489,7 @@ func (x *AbandonFiles) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AbandonFiles.ProtoReflect.Descriptor instead.
 func (*AbandonFiles) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{41}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *AbandonFiles) GetIds() []string {
@@ -4103,7 +4510,7 @@ type QueueOrphanFiles struct {
 
 func (x *QueueOrphanFiles) Reset() {
 	*x = QueueOrphanFiles{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[42]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4115,7 +4522,7 @@ func (x *QueueOrphanFiles) String() string {
 func (*QueueOrphanFiles) ProtoMessage() {}
 
 func (x *QueueOrphanFiles) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[42]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4128,7 +4535,7 @@ func (x *QueueOrphanFiles) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueueOrphanFiles.ProtoReflect.Descriptor instead.
 func (*QueueOrphanFiles) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{42}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *QueueOrphanFiles) GetIds() []string {
@@ -4149,7 +4556,7 @@ type ForgetFiles struct {
 
 func (x *ForgetFiles) Reset() {
 	*x = ForgetFiles{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[43]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4161,7 +4568,7 @@ func (x *ForgetFiles) String() string {
 func (*ForgetFiles) ProtoMessage() {}
 
 func (x *ForgetFiles) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[43]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4174,7 +4581,7 @@ func (x *ForgetFiles) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForgetFiles.ProtoReflect.Descriptor instead.
 func (*ForgetFiles) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{43}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *ForgetFiles) GetIds() []string {
@@ -4205,7 +4612,7 @@ type UpdateMessage struct {
 
 func (x *UpdateMessage) Reset() {
 	*x = UpdateMessage{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[44]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4217,7 +4624,7 @@ func (x *UpdateMessage) String() string {
 func (*UpdateMessage) ProtoMessage() {}
 
 func (x *UpdateMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[44]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4230,7 +4637,7 @@ func (x *UpdateMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateMessage.ProtoReflect.Descriptor instead.
 func (*UpdateMessage) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{44}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *UpdateMessage) GetRoom() uint64 {
@@ -4310,7 +4717,7 @@ type DeleteMessages struct {
 
 func (x *DeleteMessages) Reset() {
 	*x = DeleteMessages{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[45]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4322,7 +4729,7 @@ func (x *DeleteMessages) String() string {
 func (*DeleteMessages) ProtoMessage() {}
 
 func (x *DeleteMessages) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[45]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4335,7 +4742,7 @@ func (x *DeleteMessages) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteMessages.ProtoReflect.Descriptor instead.
 func (*DeleteMessages) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{45}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *DeleteMessages) GetRoom() uint64 {
@@ -4375,7 +4782,7 @@ type React struct {
 
 func (x *React) Reset() {
 	*x = React{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[46]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4387,7 +4794,7 @@ func (x *React) String() string {
 func (*React) ProtoMessage() {}
 
 func (x *React) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[46]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4400,7 +4807,7 @@ func (x *React) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use React.ProtoReflect.Descriptor instead.
 func (*React) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{46}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *React) GetRoom() uint64 {
@@ -4450,7 +4857,7 @@ type PinMessage struct {
 
 func (x *PinMessage) Reset() {
 	*x = PinMessage{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[47]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4462,7 +4869,7 @@ func (x *PinMessage) String() string {
 func (*PinMessage) ProtoMessage() {}
 
 func (x *PinMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[47]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4475,7 +4882,7 @@ func (x *PinMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PinMessage.ProtoReflect.Descriptor instead.
 func (*PinMessage) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{47}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *PinMessage) GetRoom() uint64 {
@@ -4512,7 +4919,7 @@ type SaveMessage struct {
 
 func (x *SaveMessage) Reset() {
 	*x = SaveMessage{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[48]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4524,7 +4931,7 @@ func (x *SaveMessage) String() string {
 func (*SaveMessage) ProtoMessage() {}
 
 func (x *SaveMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[48]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4537,7 +4944,7 @@ func (x *SaveMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SaveMessage.ProtoReflect.Descriptor instead.
 func (*SaveMessage) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{48}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *SaveMessage) GetRoom() uint64 {
@@ -4573,7 +4980,7 @@ type ReportMessage struct {
 
 func (x *ReportMessage) Reset() {
 	*x = ReportMessage{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[49]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4585,7 +4992,7 @@ func (x *ReportMessage) String() string {
 func (*ReportMessage) ProtoMessage() {}
 
 func (x *ReportMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[49]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4598,7 +5005,7 @@ func (x *ReportMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportMessage.ProtoReflect.Descriptor instead.
 func (*ReportMessage) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{49}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *ReportMessage) GetRoom() uint64 {
@@ -4632,7 +5039,7 @@ type DeleteReports struct {
 
 func (x *DeleteReports) Reset() {
 	*x = DeleteReports{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[50]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4644,7 +5051,7 @@ func (x *DeleteReports) String() string {
 func (*DeleteReports) ProtoMessage() {}
 
 func (x *DeleteReports) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[50]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4657,7 +5064,7 @@ func (x *DeleteReports) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteReports.ProtoReflect.Descriptor instead.
 func (*DeleteReports) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{50}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *DeleteReports) GetReports() []uint64 {
@@ -4680,7 +5087,7 @@ type RegisterSink struct {
 
 func (x *RegisterSink) Reset() {
 	*x = RegisterSink{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[51]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4692,7 +5099,7 @@ func (x *RegisterSink) String() string {
 func (*RegisterSink) ProtoMessage() {}
 
 func (x *RegisterSink) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[51]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4705,7 +5112,7 @@ func (x *RegisterSink) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RegisterSink.ProtoReflect.Descriptor instead.
 func (*RegisterSink) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{51}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *RegisterSink) GetName() string {
@@ -4735,7 +5142,7 @@ type AdvanceSink struct {
 
 func (x *AdvanceSink) Reset() {
 	*x = AdvanceSink{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[52]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4747,7 +5154,7 @@ func (x *AdvanceSink) String() string {
 func (*AdvanceSink) ProtoMessage() {}
 
 func (x *AdvanceSink) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[52]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4760,7 +5167,7 @@ func (x *AdvanceSink) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdvanceSink.ProtoReflect.Descriptor instead.
 func (*AdvanceSink) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{52}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *AdvanceSink) GetName() string {
@@ -4800,7 +5207,7 @@ type SkipSinkEvents struct {
 
 func (x *SkipSinkEvents) Reset() {
 	*x = SkipSinkEvents{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[53]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4812,7 +5219,7 @@ func (x *SkipSinkEvents) String() string {
 func (*SkipSinkEvents) ProtoMessage() {}
 
 func (x *SkipSinkEvents) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[53]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4825,7 +5232,7 @@ func (x *SkipSinkEvents) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SkipSinkEvents.ProtoReflect.Descriptor instead.
 func (*SkipSinkEvents) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{53}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *SkipSinkEvents) GetName() string {
@@ -4865,7 +5272,7 @@ type TrimSinkEvents struct {
 
 func (x *TrimSinkEvents) Reset() {
 	*x = TrimSinkEvents{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[54]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4877,7 +5284,7 @@ func (x *TrimSinkEvents) String() string {
 func (*TrimSinkEvents) ProtoMessage() {}
 
 func (x *TrimSinkEvents) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[54]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4890,7 +5297,7 @@ func (x *TrimSinkEvents) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TrimSinkEvents.ProtoReflect.Descriptor instead.
 func (*TrimSinkEvents) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{54}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{59}
 }
 
 // RecordRejection ends an operation that the application has rejected. An
@@ -4905,7 +5312,7 @@ type RecordRejection struct {
 
 func (x *RecordRejection) Reset() {
 	*x = RecordRejection{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[55]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4917,7 +5324,7 @@ func (x *RecordRejection) String() string {
 func (*RecordRejection) ProtoMessage() {}
 
 func (x *RecordRejection) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[55]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4930,7 +5337,7 @@ func (x *RecordRejection) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordRejection.ProtoReflect.Descriptor instead.
 func (*RecordRejection) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{55}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{60}
 }
 
 // HideMessages hides messages from the caller. Other members still see them.
@@ -4945,7 +5352,7 @@ type HideMessages struct {
 
 func (x *HideMessages) Reset() {
 	*x = HideMessages{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[56]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4957,7 +5364,7 @@ func (x *HideMessages) String() string {
 func (*HideMessages) ProtoMessage() {}
 
 func (x *HideMessages) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[56]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4970,7 +5377,7 @@ func (x *HideMessages) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HideMessages.ProtoReflect.Descriptor instead.
 func (*HideMessages) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{56}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *HideMessages) GetRoom() uint64 {
@@ -4999,7 +5406,7 @@ type MarkRead struct {
 
 func (x *MarkRead) Reset() {
 	*x = MarkRead{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[57]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5011,7 +5418,7 @@ func (x *MarkRead) String() string {
 func (*MarkRead) ProtoMessage() {}
 
 func (x *MarkRead) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[57]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5024,7 +5431,7 @@ func (x *MarkRead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MarkRead.ProtoReflect.Descriptor instead.
 func (*MarkRead) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{57}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *MarkRead) GetRoom() uint64 {
@@ -5056,7 +5463,7 @@ type RaiseLevel struct {
 
 func (x *RaiseLevel) Reset() {
 	*x = RaiseLevel{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[58]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5068,7 +5475,7 @@ func (x *RaiseLevel) String() string {
 func (*RaiseLevel) ProtoMessage() {}
 
 func (x *RaiseLevel) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[58]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5081,7 +5488,7 @@ func (x *RaiseLevel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaiseLevel.ProtoReflect.Descriptor instead.
 func (*RaiseLevel) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{58}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *RaiseLevel) GetLevel() uint32 {
@@ -5115,7 +5522,7 @@ type RecordStateHash struct {
 
 func (x *RecordStateHash) Reset() {
 	*x = RecordStateHash{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[59]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5127,7 +5534,7 @@ func (x *RecordStateHash) String() string {
 func (*RecordStateHash) ProtoMessage() {}
 
 func (x *RecordStateHash) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[59]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5140,7 +5547,7 @@ func (x *RecordStateHash) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordStateHash.ProtoReflect.Descriptor instead.
 func (*RecordStateHash) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{59}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{64}
 }
 
 // VerifyState contains the hash that most voters have recorded. A node
@@ -5157,7 +5564,7 @@ type VerifyState struct {
 
 func (x *VerifyState) Reset() {
 	*x = VerifyState{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[60]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5169,7 +5576,7 @@ func (x *VerifyState) String() string {
 func (*VerifyState) ProtoMessage() {}
 
 func (x *VerifyState) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[60]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5182,7 +5589,7 @@ func (x *VerifyState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VerifyState.ProtoReflect.Descriptor instead.
 func (*VerifyState) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{60}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *VerifyState) GetIndex() uint64 {
@@ -5212,7 +5619,7 @@ type ReplaceBackupKey struct {
 
 func (x *ReplaceBackupKey) Reset() {
 	*x = ReplaceBackupKey{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[61]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5224,7 +5631,7 @@ func (x *ReplaceBackupKey) String() string {
 func (*ReplaceBackupKey) ProtoMessage() {}
 
 func (x *ReplaceBackupKey) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[61]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5237,7 +5644,7 @@ func (x *ReplaceBackupKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplaceBackupKey.ProtoReflect.Descriptor instead.
 func (*ReplaceBackupKey) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{61}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *ReplaceBackupKey) GetOldIndex() uint64 {
@@ -5269,7 +5676,7 @@ type RemoveServers struct {
 
 func (x *RemoveServers) Reset() {
 	*x = RemoveServers{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[62]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5281,7 +5688,7 @@ func (x *RemoveServers) String() string {
 func (*RemoveServers) ProtoMessage() {}
 
 func (x *RemoveServers) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[62]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5294,7 +5701,7 @@ func (x *RemoveServers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveServers.ProtoReflect.Descriptor instead.
 func (*RemoveServers) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{62}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *RemoveServers) GetServerIds() []string {
@@ -5322,7 +5729,7 @@ type KeepServers struct {
 
 func (x *KeepServers) Reset() {
 	*x = KeepServers{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[63]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5334,7 +5741,7 @@ func (x *KeepServers) String() string {
 func (*KeepServers) ProtoMessage() {}
 
 func (x *KeepServers) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[63]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5347,7 +5754,7 @@ func (x *KeepServers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeepServers.ProtoReflect.Descriptor instead.
 func (*KeepServers) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{63}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *KeepServers) GetServerIds() []string {
@@ -5373,7 +5780,7 @@ type ReplaceBucketGeneration struct {
 
 func (x *ReplaceBucketGeneration) Reset() {
 	*x = ReplaceBucketGeneration{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[64]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5385,7 +5792,7 @@ func (x *ReplaceBucketGeneration) String() string {
 func (*ReplaceBucketGeneration) ProtoMessage() {}
 
 func (x *ReplaceBucketGeneration) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[64]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5398,7 +5805,7 @@ func (x *ReplaceBucketGeneration) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplaceBucketGeneration.ProtoReflect.Descriptor instead.
 func (*ReplaceBucketGeneration) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{64}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *ReplaceBucketGeneration) GetOldId() string {
@@ -5439,7 +5846,7 @@ type CreateGuest struct {
 
 func (x *CreateGuest) Reset() {
 	*x = CreateGuest{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[65]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5451,7 +5858,7 @@ func (x *CreateGuest) String() string {
 func (*CreateGuest) ProtoMessage() {}
 
 func (x *CreateGuest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[65]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5464,7 +5871,7 @@ func (x *CreateGuest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateGuest.ProtoReflect.Descriptor instead.
 func (*CreateGuest) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{65}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *CreateGuest) GetName() string {
@@ -5513,7 +5920,7 @@ type RenewSession struct {
 
 func (x *RenewSession) Reset() {
 	*x = RenewSession{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[66]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5525,7 +5932,7 @@ func (x *RenewSession) String() string {
 func (*RenewSession) ProtoMessage() {}
 
 func (x *RenewSession) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[66]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5538,7 +5945,7 @@ func (x *RenewSession) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewSession.ProtoReflect.Descriptor instead.
 func (*RenewSession) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{66}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{71}
 }
 
 // ExpireGuest deletes an account if it is that of a guest who has not used it
@@ -5552,7 +5959,7 @@ type ExpireGuest struct {
 
 func (x *ExpireGuest) Reset() {
 	*x = ExpireGuest{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[67]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5564,7 +5971,7 @@ func (x *ExpireGuest) String() string {
 func (*ExpireGuest) ProtoMessage() {}
 
 func (x *ExpireGuest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[67]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5577,7 +5984,7 @@ func (x *ExpireGuest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpireGuest.ProtoReflect.Descriptor instead.
 func (*ExpireGuest) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{67}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *ExpireGuest) GetAccount() uint64 {
@@ -5598,7 +6005,7 @@ type ExpireInvitations struct {
 
 func (x *ExpireInvitations) Reset() {
 	*x = ExpireInvitations{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[68]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5610,7 +6017,7 @@ func (x *ExpireInvitations) String() string {
 func (*ExpireInvitations) ProtoMessage() {}
 
 func (x *ExpireInvitations) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[68]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5623,7 +6030,7 @@ func (x *ExpireInvitations) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpireInvitations.ProtoReflect.Descriptor instead.
 func (*ExpireInvitations) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{68}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *ExpireInvitations) GetBeforeMs() int64 {
@@ -5645,7 +6052,7 @@ type ExpireNames struct {
 
 func (x *ExpireNames) Reset() {
 	*x = ExpireNames{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[69]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5657,7 +6064,7 @@ func (x *ExpireNames) String() string {
 func (*ExpireNames) ProtoMessage() {}
 
 func (x *ExpireNames) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[69]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5670,7 +6077,7 @@ func (x *ExpireNames) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExpireNames.ProtoReflect.Descriptor instead.
 func (*ExpireNames) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{69}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *ExpireNames) GetBeforeMs() int64 {
@@ -5708,7 +6115,7 @@ type AdminUpdateAccount struct {
 
 func (x *AdminUpdateAccount) Reset() {
 	*x = AdminUpdateAccount{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[70]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5720,7 +6127,7 @@ func (x *AdminUpdateAccount) String() string {
 func (*AdminUpdateAccount) ProtoMessage() {}
 
 func (x *AdminUpdateAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[70]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5733,7 +6140,7 @@ func (x *AdminUpdateAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminUpdateAccount.ProtoReflect.Descriptor instead.
 func (*AdminUpdateAccount) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{70}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *AdminUpdateAccount) GetName() string {
@@ -5825,7 +6232,7 @@ type AdminCreateToken struct {
 
 func (x *AdminCreateToken) Reset() {
 	*x = AdminCreateToken{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[71]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5837,7 +6244,7 @@ func (x *AdminCreateToken) String() string {
 func (*AdminCreateToken) ProtoMessage() {}
 
 func (x *AdminCreateToken) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[71]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5850,7 +6257,7 @@ func (x *AdminCreateToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminCreateToken.ProtoReflect.Descriptor instead.
 func (*AdminCreateToken) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{71}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *AdminCreateToken) GetName() string {
@@ -5886,7 +6293,7 @@ type AdminDeleteAccount struct {
 
 func (x *AdminDeleteAccount) Reset() {
 	*x = AdminDeleteAccount{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[72]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5898,7 +6305,7 @@ func (x *AdminDeleteAccount) String() string {
 func (*AdminDeleteAccount) ProtoMessage() {}
 
 func (x *AdminDeleteAccount) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[72]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5911,7 +6318,7 @@ func (x *AdminDeleteAccount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminDeleteAccount.ProtoReflect.Descriptor instead.
 func (*AdminDeleteAccount) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{72}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *AdminDeleteAccount) GetName() string {
@@ -5941,7 +6348,7 @@ type AdminReleaseName struct {
 
 func (x *AdminReleaseName) Reset() {
 	*x = AdminReleaseName{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[73]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5953,7 +6360,7 @@ func (x *AdminReleaseName) String() string {
 func (*AdminReleaseName) ProtoMessage() {}
 
 func (x *AdminReleaseName) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[73]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5966,7 +6373,7 @@ func (x *AdminReleaseName) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminReleaseName.ProtoReflect.Descriptor instead.
 func (*AdminReleaseName) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{73}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *AdminReleaseName) GetSkeleton() string {
@@ -5996,7 +6403,7 @@ type AdminSetRole struct {
 
 func (x *AdminSetRole) Reset() {
 	*x = AdminSetRole{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[74]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6008,7 +6415,7 @@ func (x *AdminSetRole) String() string {
 func (*AdminSetRole) ProtoMessage() {}
 
 func (x *AdminSetRole) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[74]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6021,7 +6428,7 @@ func (x *AdminSetRole) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminSetRole.ProtoReflect.Descriptor instead.
 func (*AdminSetRole) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{74}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *AdminSetRole) GetRoom() uint64 {
@@ -6052,6 +6459,52 @@ func (x *AdminSetRole) GetEndBan() bool {
 	return false
 }
 
+// AdminRestrict is Restrict for any room and any role. The room 0 stands for
+// everywhere.
+type AdminRestrict struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Restrict      *Restrict              `protobuf:"bytes,1,opt,name=restrict,proto3" json:"restrict,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AdminRestrict) Reset() {
+	*x = AdminRestrict{}
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[80]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AdminRestrict) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AdminRestrict) ProtoMessage() {}
+
+func (x *AdminRestrict) ProtoReflect() protoreflect.Message {
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[80]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AdminRestrict.ProtoReflect.Descriptor instead.
+func (*AdminRestrict) Descriptor() ([]byte, []int) {
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{80}
+}
+
+func (x *AdminRestrict) GetRestrict() *Restrict {
+	if x != nil {
+		return x.Restrict
+	}
+	return nil
+}
+
 // AdminDeleteRoom is DeleteRoom for any room.
 type AdminDeleteRoom struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -6062,7 +6515,7 @@ type AdminDeleteRoom struct {
 
 func (x *AdminDeleteRoom) Reset() {
 	*x = AdminDeleteRoom{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[75]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6074,7 +6527,7 @@ func (x *AdminDeleteRoom) String() string {
 func (*AdminDeleteRoom) ProtoMessage() {}
 
 func (x *AdminDeleteRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[75]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6087,7 +6540,7 @@ func (x *AdminDeleteRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminDeleteRoom.ProtoReflect.Descriptor instead.
 func (*AdminDeleteRoom) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{75}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *AdminDeleteRoom) GetRoom() uint64 {
@@ -6110,7 +6563,7 @@ type AdminSetRecordKeeping struct {
 
 func (x *AdminSetRecordKeeping) Reset() {
 	*x = AdminSetRecordKeeping{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[76]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6122,7 +6575,7 @@ func (x *AdminSetRecordKeeping) String() string {
 func (*AdminSetRecordKeeping) ProtoMessage() {}
 
 func (x *AdminSetRecordKeeping) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[76]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6135,7 +6588,7 @@ func (x *AdminSetRecordKeeping) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminSetRecordKeeping.ProtoReflect.Descriptor instead.
 func (*AdminSetRecordKeeping) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{76}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *AdminSetRecordKeeping) GetRoom() uint64 {
@@ -6172,7 +6625,7 @@ type AdminDeleteMessages struct {
 
 func (x *AdminDeleteMessages) Reset() {
 	*x = AdminDeleteMessages{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[77]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6184,7 +6637,7 @@ func (x *AdminDeleteMessages) String() string {
 func (*AdminDeleteMessages) ProtoMessage() {}
 
 func (x *AdminDeleteMessages) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[77]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6197,7 +6650,7 @@ func (x *AdminDeleteMessages) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminDeleteMessages.ProtoReflect.Descriptor instead.
 func (*AdminDeleteMessages) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{77}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *AdminDeleteMessages) GetRoom() uint64 {
@@ -6232,7 +6685,7 @@ type AdminResolveReport struct {
 
 func (x *AdminResolveReport) Reset() {
 	*x = AdminResolveReport{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[78]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6244,7 +6697,7 @@ func (x *AdminResolveReport) String() string {
 func (*AdminResolveReport) ProtoMessage() {}
 
 func (x *AdminResolveReport) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[78]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6257,7 +6710,7 @@ func (x *AdminResolveReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminResolveReport.ProtoReflect.Descriptor instead.
 func (*AdminResolveReport) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{78}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *AdminResolveReport) GetReport() uint64 {
@@ -6289,7 +6742,7 @@ type AdminUpdateSettings struct {
 
 func (x *AdminUpdateSettings) Reset() {
 	*x = AdminUpdateSettings{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[79]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6301,7 +6754,7 @@ func (x *AdminUpdateSettings) String() string {
 func (*AdminUpdateSettings) ProtoMessage() {}
 
 func (x *AdminUpdateSettings) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[79]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6314,7 +6767,7 @@ func (x *AdminUpdateSettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AdminUpdateSettings.ProtoReflect.Descriptor instead.
 func (*AdminUpdateSettings) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{79}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *AdminUpdateSettings) GetSettings() *Settings {
@@ -6352,7 +6805,7 @@ type ExtendBackupWindow struct {
 
 func (x *ExtendBackupWindow) Reset() {
 	*x = ExtendBackupWindow{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[80]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6364,7 +6817,7 @@ func (x *ExtendBackupWindow) String() string {
 func (*ExtendBackupWindow) ProtoMessage() {}
 
 func (x *ExtendBackupWindow) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[80]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6377,7 +6830,7 @@ func (x *ExtendBackupWindow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExtendBackupWindow.ProtoReflect.Descriptor instead.
 func (*ExtendBackupWindow) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{80}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *ExtendBackupWindow) GetWindowMs() int64 {
@@ -6409,7 +6862,7 @@ type BackupWindow struct {
 
 func (x *BackupWindow) Reset() {
 	*x = BackupWindow{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[81]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6421,7 +6874,7 @@ func (x *BackupWindow) String() string {
 func (*BackupWindow) ProtoMessage() {}
 
 func (x *BackupWindow) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[81]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6434,7 +6887,7 @@ func (x *BackupWindow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupWindow.ProtoReflect.Descriptor instead.
 func (*BackupWindow) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{81}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *BackupWindow) GetWindowMs() int64 {
@@ -6465,7 +6918,7 @@ type EnsureRoom struct {
 	Key         string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
 	DisplayName *string                `protobuf:"bytes,2,opt,name=display_name,json=displayName,proto3,oneof" json:"display_name,omitempty"`
 	Data        *string                `protobuf:"bytes,3,opt,name=data,proto3,oneof" json:"data,omitempty"`
-	// Replaces all rules.
+	// Replaces the rules that rules_mask selects.
 	Rules *Rules `protobuf:"bytes,4,opt,name=rules,proto3" json:"rules,omitempty"`
 	// Canonical names of accounts that become members, unless they are banned or
 	// deleted.
@@ -6481,14 +6934,20 @@ type EnsureRoom struct {
 	// Archives the room for all members, or makes it active for all.
 	Archived *bool `protobuf:"varint,10,opt,name=archived,proto3,oneof" json:"archived,omitempty"`
 	// Sets Room.keeps_versions, but never clears it.
-	KeepVersions  bool `protobuf:"varint,11,opt,name=keep_versions,json=keepVersions,proto3" json:"keep_versions,omitempty"`
+	KeepVersions bool `protobuf:"varint,11,opt,name=keep_versions,json=keepVersions,proto3" json:"keep_versions,omitempty"`
+	// As in UpdateRoom.
+	RulesMask uint64 `protobuf:"varint,70,opt,name=rules_mask,json=rulesMask,proto3" json:"rules_mask,omitempty"`
+	// Sets Room.delete_after_ms.
+	DeleteAfterMs *int64 `protobuf:"varint,71,opt,name=delete_after_ms,json=deleteAfterMs,proto3,oneof" json:"delete_after_ms,omitempty"`
+	// Whether the command is rejected instead of creating the room.
+	MustExist     bool `protobuf:"varint,72,opt,name=must_exist,json=mustExist,proto3" json:"must_exist,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *EnsureRoom) Reset() {
 	*x = EnsureRoom{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[82]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6500,7 +6959,7 @@ func (x *EnsureRoom) String() string {
 func (*EnsureRoom) ProtoMessage() {}
 
 func (x *EnsureRoom) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[82]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6513,7 +6972,7 @@ func (x *EnsureRoom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EnsureRoom.ProtoReflect.Descriptor instead.
 func (*EnsureRoom) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{82}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *EnsureRoom) GetKey() string {
@@ -6593,6 +7052,27 @@ func (x *EnsureRoom) GetKeepVersions() bool {
 	return false
 }
 
+func (x *EnsureRoom) GetRulesMask() uint64 {
+	if x != nil {
+		return x.RulesMask
+	}
+	return 0
+}
+
+func (x *EnsureRoom) GetDeleteAfterMs() int64 {
+	if x != nil && x.DeleteAfterMs != nil {
+		return *x.DeleteAfterMs
+	}
+	return 0
+}
+
+func (x *EnsureRoom) GetMustExist() bool {
+	if x != nil {
+		return x.MustExist
+	}
+	return false
+}
+
 // RemoveMembers ends memberships and invitations in a room that is not direct.
 type RemoveMembers struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -6605,7 +7085,7 @@ type RemoveMembers struct {
 
 func (x *RemoveMembers) Reset() {
 	*x = RemoveMembers{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[83]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6617,7 +7097,7 @@ func (x *RemoveMembers) String() string {
 func (*RemoveMembers) ProtoMessage() {}
 
 func (x *RemoveMembers) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[83]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6630,7 +7110,7 @@ func (x *RemoveMembers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveMembers.ProtoReflect.Descriptor instead.
 func (*RemoveMembers) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{83}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *RemoveMembers) GetRoom() uint64 {
@@ -6660,7 +7140,7 @@ type PostMessage struct {
 
 func (x *PostMessage) Reset() {
 	*x = PostMessage{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[84]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6672,7 +7152,7 @@ func (x *PostMessage) String() string {
 func (*PostMessage) ProtoMessage() {}
 
 func (x *PostMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[84]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6685,7 +7165,7 @@ func (x *PostMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PostMessage.ProtoReflect.Descriptor instead.
 func (*PostMessage) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{84}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *PostMessage) GetMessage() *SendMessage {
@@ -6712,7 +7192,7 @@ type UpdatePost struct {
 
 func (x *UpdatePost) Reset() {
 	*x = UpdatePost{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[85]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6724,7 +7204,7 @@ func (x *UpdatePost) String() string {
 func (*UpdatePost) ProtoMessage() {}
 
 func (x *UpdatePost) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[85]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6737,7 +7217,7 @@ func (x *UpdatePost) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdatePost.ProtoReflect.Descriptor instead.
 func (*UpdatePost) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{85}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *UpdatePost) GetUpdate() *UpdateMessage {
@@ -6757,7 +7237,7 @@ type AppendPost struct {
 
 func (x *AppendPost) Reset() {
 	*x = AppendPost{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[86]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6769,7 +7249,7 @@ func (x *AppendPost) String() string {
 func (*AppendPost) ProtoMessage() {}
 
 func (x *AppendPost) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[86]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6782,7 +7262,7 @@ func (x *AppendPost) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AppendPost.ProtoReflect.Descriptor instead.
 func (*AppendPost) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{86}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *AppendPost) GetAppend() *AppendMessage {
@@ -6820,7 +7300,7 @@ type Settings struct {
 
 func (x *Settings) Reset() {
 	*x = Settings{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[87]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6832,7 +7312,7 @@ func (x *Settings) String() string {
 func (*Settings) ProtoMessage() {}
 
 func (x *Settings) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[87]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6845,7 +7325,7 @@ func (x *Settings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Settings.ProtoReflect.Descriptor instead.
 func (*Settings) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{87}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *Settings) GetEditWindowMs() int64 {
@@ -6958,14 +7438,17 @@ type Result struct {
 	ImportOutcomes []ImportOutcome `protobuf:"varint,13,rep,packed,name=import_outcomes,json=importOutcomes,proto3,enum=raftchat.fsm.v1.ImportOutcome" json:"import_outcomes,omitempty"`
 	// Rule that has rejected the command, and the next step for its caller. It is
 	// never stored or hashed, so a better text needs no feature level.
-	Detail        string `protobuf:"bytes,14,opt,name=detail,proto3" json:"detail,omitempty"`
+	Detail string `protobuf:"bytes,14,opt,name=detail,proto3" json:"detail,omitempty"`
+	// The caller's restriction that has rejected the command. Like detail, it is
+	// never stored or hashed.
+	Restriction   *RestrictionNotice `protobuf:"bytes,70,opt,name=restriction,proto3" json:"restriction,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[88]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6977,7 +7460,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[88]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6990,7 +7473,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{88}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *Result) GetReason() Reason {
@@ -7091,6 +7574,74 @@ func (x *Result) GetDetail() string {
 	return ""
 }
 
+func (x *Result) GetRestriction() *RestrictionNotice {
+	if x != nil {
+		return x.Restriction
+	}
+	return nil
+}
+
+// RestrictionNotice is what an account learns about its restriction.
+type RestrictionNotice struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Room          uint64                 `protobuf:"varint,1,opt,name=room,proto3" json:"room,omitempty"`
+	EndTimeMs     int64                  `protobuf:"varint,2,opt,name=end_time_ms,json=endTimeMs,proto3" json:"end_time_ms,omitempty"`
+	Reason        string                 `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RestrictionNotice) Reset() {
+	*x = RestrictionNotice{}
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[95]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RestrictionNotice) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RestrictionNotice) ProtoMessage() {}
+
+func (x *RestrictionNotice) ProtoReflect() protoreflect.Message {
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[95]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RestrictionNotice.ProtoReflect.Descriptor instead.
+func (*RestrictionNotice) Descriptor() ([]byte, []int) {
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{95}
+}
+
+func (x *RestrictionNotice) GetRoom() uint64 {
+	if x != nil {
+		return x.Room
+	}
+	return 0
+}
+
+func (x *RestrictionNotice) GetEndTimeMs() int64 {
+	if x != nil {
+		return x.EndTimeMs
+	}
+	return 0
+}
+
+func (x *RestrictionNotice) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
 // Details describes a room.
 type ImportMessages_Details struct {
 	state          protoimpl.MessageState `protogen:"open.v1"`
@@ -7106,13 +7657,15 @@ type ImportMessages_Details struct {
 	// As in the record Room.
 	KeepsVersions bool `protobuf:"varint,8,opt,name=keeps_versions,json=keepsVersions,proto3" json:"keeps_versions,omitempty"`
 	LegalHold     bool `protobuf:"varint,9,opt,name=legal_hold,json=legalHold,proto3" json:"legal_hold,omitempty"`
+	// As in the record Room. It counts from the import, and needs a room key.
+	DeleteAfterMs int64 `protobuf:"varint,70,opt,name=delete_after_ms,json=deleteAfterMs,proto3" json:"delete_after_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ImportMessages_Details) Reset() {
 	*x = ImportMessages_Details{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[89]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7124,7 +7677,7 @@ func (x *ImportMessages_Details) String() string {
 func (*ImportMessages_Details) ProtoMessage() {}
 
 func (x *ImportMessages_Details) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[89]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7203,6 +7756,13 @@ func (x *ImportMessages_Details) GetLegalHold() bool {
 	return false
 }
 
+func (x *ImportMessages_Details) GetDeleteAfterMs() int64 {
+	if x != nil {
+		return x.DeleteAfterMs
+	}
+	return 0
+}
+
 // Membership is the state of a user in the room or in one of its threads.
 type ImportMessages_Membership struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -7223,14 +7783,18 @@ type ImportMessages_Membership struct {
 	Settings      *NotificationSettings `protobuf:"bytes,9,opt,name=settings,proto3" json:"settings,omitempty"`
 	Archived      bool                  `protobuf:"varint,10,opt,name=archived,proto3" json:"archived,omitempty"`
 	// Keys of the messages that the user has hidden.
-	Hidden        []uint64 `protobuf:"fixed64,11,rep,packed,name=hidden,proto3" json:"hidden,omitempty"`
+	Hidden []uint64 `protobuf:"fixed64,11,rep,packed,name=hidden,proto3" json:"hidden,omitempty"`
+	// A membership with a mute has no role.
+	Mute *Restriction `protobuf:"bytes,70,opt,name=mute,proto3" json:"mute,omitempty"`
+	// The end and the reason of the role ROLE_BANNED.
+	Ban           *Restriction `protobuf:"bytes,71,opt,name=ban,proto3" json:"ban,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ImportMessages_Membership) Reset() {
 	*x = ImportMessages_Membership{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[90]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7242,7 +7806,7 @@ func (x *ImportMessages_Membership) String() string {
 func (*ImportMessages_Membership) ProtoMessage() {}
 
 func (x *ImportMessages_Membership) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[90]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7335,6 +7899,20 @@ func (x *ImportMessages_Membership) GetHidden() []uint64 {
 	return nil
 }
 
+func (x *ImportMessages_Membership) GetMute() *Restriction {
+	if x != nil {
+		return x.Mute
+	}
+	return nil
+}
+
+func (x *ImportMessages_Membership) GetBan() *Restriction {
+	if x != nil {
+		return x.Ban
+	}
+	return nil
+}
+
 // Account describes the account of a user, if the command creates it.
 type ImportMessages_Account struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -7358,14 +7936,18 @@ type ImportMessages_Account struct {
 	// existing account.
 	Blocked []string `protobuf:"bytes,15,rep,name=blocked,proto3" json:"blocked,omitempty"`
 	// See Profile.storage_key. It has 32 bytes, or none.
-	StorageKey    []byte `protobuf:"bytes,16,opt,name=storage_key,json=storageKey,proto3" json:"storage_key,omitempty"`
+	StorageKey []byte `protobuf:"bytes,16,opt,name=storage_key,json=storageKey,proto3" json:"storage_key,omitempty"`
+	// It also applies to an existing account.
+	Mute *Restriction `protobuf:"bytes,70,opt,name=mute,proto3" json:"mute,omitempty"`
+	// The end and the reason of disabled.
+	Ban           *Restriction `protobuf:"bytes,71,opt,name=ban,proto3" json:"ban,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ImportMessages_Account) Reset() {
 	*x = ImportMessages_Account{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[91]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7377,7 +7959,7 @@ func (x *ImportMessages_Account) String() string {
 func (*ImportMessages_Account) ProtoMessage() {}
 
 func (x *ImportMessages_Account) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[91]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7505,6 +8087,20 @@ func (x *ImportMessages_Account) GetStorageKey() []byte {
 	return nil
 }
 
+func (x *ImportMessages_Account) GetMute() *Restriction {
+	if x != nil {
+		return x.Mute
+	}
+	return nil
+}
+
+func (x *ImportMessages_Account) GetBan() *Restriction {
+	if x != nil {
+		return x.Ban
+	}
+	return nil
+}
+
 // User is an account, which is created if it is needed and missing.
 type ImportMessages_User struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
@@ -7524,7 +8120,7 @@ type ImportMessages_User struct {
 
 func (x *ImportMessages_User) Reset() {
 	*x = ImportMessages_User{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[92]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7536,7 +8132,7 @@ func (x *ImportMessages_User) String() string {
 func (*ImportMessages_User) ProtoMessage() {}
 
 func (x *ImportMessages_User) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[92]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7627,7 +8223,7 @@ type ImportMessages_Message struct {
 
 func (x *ImportMessages_Message) Reset() {
 	*x = ImportMessages_Message{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[93]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7639,7 +8235,7 @@ func (x *ImportMessages_Message) String() string {
 func (*ImportMessages_Message) ProtoMessage() {}
 
 func (x *ImportMessages_Message) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[93]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7823,7 +8419,7 @@ type ImportMessages_Version struct {
 
 func (x *ImportMessages_Version) Reset() {
 	*x = ImportMessages_Version{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[94]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7835,7 +8431,7 @@ func (x *ImportMessages_Version) String() string {
 func (*ImportMessages_Version) ProtoMessage() {}
 
 func (x *ImportMessages_Version) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[94]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7946,7 +8542,7 @@ type ImportMessages_Reaction struct {
 
 func (x *ImportMessages_Reaction) Reset() {
 	*x = ImportMessages_Reaction{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[95]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7958,7 +8554,7 @@ func (x *ImportMessages_Reaction) String() string {
 func (*ImportMessages_Reaction) ProtoMessage() {}
 
 func (x *ImportMessages_Reaction) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[95]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8000,7 +8596,7 @@ type InterruptMessages_Message struct {
 
 func (x *InterruptMessages_Message) Reset() {
 	*x = InterruptMessages_Message{}
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[96]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8012,7 +8608,7 @@ func (x *InterruptMessages_Message) String() string {
 func (*InterruptMessages_Message) ProtoMessage() {}
 
 func (x *InterruptMessages_Message) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[96]
+	mi := &file_raftchat_fsm_v1_entry_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8025,7 +8621,7 @@ func (x *InterruptMessages_Message) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InterruptMessages_Message.ProtoReflect.Descriptor instead.
 func (*InterruptMessages_Message) Descriptor() ([]byte, []int) {
-	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{37, 0}
+	return file_raftchat_fsm_v1_entry_proto_rawDescGZIP(), []int{42, 0}
 }
 
 func (x *InterruptMessages_Message) GetRoom() uint64 {
@@ -8092,7 +8688,7 @@ const file_raftchat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x11ended_invitations\x18\x04 \x01(\rR\x10endedInvitations\x12!\n" +
 	"\fretention_ms\x18\x05 \x01(\x03R\vretentionMsB\f\n" +
 	"\n" +
-	"_new_owner\"\xe9\x19\n" +
+	"_new_owner\"\xd5\x1b\n" +
 	"\x0eImportMessages\x12\x12\n" +
 	"\x04room\x18\x01 \x01(\x04R\x04room\x12\x19\n" +
 	"\broom_key\x18\x02 \x01(\tR\aroomKey\x12\x12\n" +
@@ -8110,7 +8706,7 @@ const file_raftchat_fsm_v1_entry_proto_rawDesc = "" +
 	"\adetails\x18\r \x01(\v2'.raftchat.fsm.v1.ImportMessages.DetailsR\adetails\x12L\n" +
 	"\vmemberships\x18\x0e \x03(\v2*.raftchat.fsm.v1.ImportMessages.MembershipR\vmemberships\x12C\n" +
 	"\baccounts\x18\x0f \x03(\v2'.raftchat.fsm.v1.ImportMessages.AccountR\baccounts\x12$\n" +
-	"\x0eexport_time_ms\x18\x10 \x01(\x04R\fexportTimeMs\x1a\xc3\x02\n" +
+	"\x0eexport_time_ms\x18\x10 \x01(\x04R\fexportTimeMs\x1a\xeb\x02\n" +
 	"\aDetails\x12,\n" +
 	"\x05rules\x18\x01 \x01(\v2\x16.raftchat.fsm.v1.RulesR\x05rules\x12\x1d\n" +
 	"\n" +
@@ -8122,7 +8718,8 @@ const file_raftchat_fsm_v1_entry_proto_rawDesc = "" +
 	"\barchived\x18\a \x01(\bR\barchived\x12%\n" +
 	"\x0ekeeps_versions\x18\b \x01(\bR\rkeepsVersions\x12\x1d\n" +
 	"\n" +
-	"legal_hold\x18\t \x01(\bR\tlegalHold\x1a\xa9\x03\n" +
+	"legal_hold\x18\t \x01(\bR\tlegalHold\x12&\n" +
+	"\x0fdelete_after_ms\x18F \x01(\x03R\rdeleteAfterMs\x1a\x8b\x04\n" +
 	"\n" +
 	"Membership\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\rR\x04user\x12)\n" +
@@ -8137,7 +8734,9 @@ const file_raftchat_fsm_v1_entry_proto_rawDesc = "" +
 	"\bsettings\x18\t \x01(\v2%.raftchat.fsm.v1.NotificationSettingsR\bsettings\x12\x1a\n" +
 	"\barchived\x18\n" +
 	" \x01(\bR\barchived\x12\x16\n" +
-	"\x06hidden\x18\v \x03(\x06R\x06hidden\x1a\xb8\x04\n" +
+	"\x06hidden\x18\v \x03(\x06R\x06hidden\x120\n" +
+	"\x04mute\x18F \x01(\v2\x1c.raftchat.fsm.v1.RestrictionR\x04mute\x12.\n" +
+	"\x03ban\x18G \x01(\v2\x1c.raftchat.fsm.v1.RestrictionR\x03ban\x1a\x9a\x05\n" +
 	"\aAccount\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\rR\x04user\x12\x18\n" +
 	"\adeleted\x18\x02 \x01(\bR\adeleted\x120\n" +
@@ -8157,7 +8756,9 @@ const file_raftchat_fsm_v1_entry_proto_rawDesc = "" +
 	"\rlogin_time_ms\x18\x0e \x01(\x03R\vloginTimeMs\x12\x18\n" +
 	"\ablocked\x18\x0f \x03(\tR\ablocked\x12\x1f\n" +
 	"\vstorage_key\x18\x10 \x01(\fR\n" +
-	"storageKey\x1a\x8d\x01\n" +
+	"storageKey\x120\n" +
+	"\x04mute\x18F \x01(\v2\x1c.raftchat.fsm.v1.RestrictionR\x04mute\x12.\n" +
+	"\x03ban\x18G \x01(\v2\x1c.raftchat.fsm.v1.RestrictionR\x03ban\x1a\x8d\x01\n" +
 	"\x04User\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n" +
 	"\bskeleton\x18\x02 \x01(\tR\bskeleton\x12!\n" +
@@ -8328,7 +8929,31 @@ const file_raftchat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x04room\x18\x01 \x01(\x04R\x04room\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12)\n" +
 	"\x04role\x18\x03 \x01(\x0e2\x15.raftchat.fsm.v1.RoleR\x04role\x12\x17\n" +
-	"\aend_ban\x18\x04 \x01(\bR\x06endBan\"\x87\x01\n" +
+	"\aend_ban\x18\x04 \x01(\bR\x06endBan\"\xb5\x01\n" +
+	"\bRestrict\x12\x12\n" +
+	"\x04room\x18\x01 \x01(\x04R\x04room\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x124\n" +
+	"\x04kind\x18\x03 \x01(\x0e2 .raftchat.fsm.v1.RestrictionKindR\x04kind\x12\x1f\n" +
+	"\vduration_ms\x18\x04 \x01(\x03R\n" +
+	"durationMs\x12\x16\n" +
+	"\x06reason\x18\x05 \x01(\tR\x06reason\x12\x12\n" +
+	"\x04lift\x18\x06 \x01(\bR\x04lift\"\xec\x01\n" +
+	"\vRestriction\x12\x1e\n" +
+	"\vend_time_ms\x18\x01 \x01(\x03R\tendTimeMs\x12\x16\n" +
+	"\x06reason\x18\x02 \x01(\tR\x06reason\x12$\n" +
+	"\x0ecreate_time_ms\x18\x03 \x01(\x03R\fcreateTimeMs\x12)\n" +
+	"\x04rank\x18\x04 \x01(\x0e2\x15.raftchat.fsm.v1.RoleR\x04rank\x12\x1c\n" +
+	"\tmoderator\x18\x05 \x01(\x04R\tmoderator\x126\n" +
+	"\vreader_rank\x18\x06 \x01(\x0e2\x15.raftchat.fsm.v1.RoleR\n" +
+	"readerRank\"\x14\n" +
+	"\x12ExpireRestrictions\"*\n" +
+	"\vExpireRooms\x12\x1b\n" +
+	"\tbefore_ms\x18\x01 \x01(\x03R\bbeforeMs\"P\n" +
+	"\n" +
+	"ForgetRoom\x12\x12\n" +
+	"\x04room\x18\x01 \x01(\x04R\x04room\x12\x1a\n" +
+	"\baccounts\x18\x02 \x03(\x04R\baccounts\x12\x12\n" +
+	"\x04last\x18\x03 \x01(\bR\x04last\"\x87\x01\n" +
 	"\x1aUpdateNotificationSettings\x12\x12\n" +
 	"\x04room\x18\x01 \x01(\x04R\x04room\x12A\n" +
 	"\bsettings\x18\x02 \x01(\v2%.raftchat.fsm.v1.NotificationSettingsR\bsettings\x12\x12\n" +
@@ -8363,7 +8988,7 @@ const file_raftchat_fsm_v1_entry_proto_rawDesc = "" +
 	"generation\x12\x1a\n" +
 	"\baccounts\x18\x04 \x03(\x04R\baccounts\x12\x12\n" +
 	"\x04last\x18\x05 \x01(\bR\x04last\"\x12\n" +
-	"\x10ExpireOperations\"\x87\x04\n" +
+	"\x10ExpireOperations\"\xc2\x04\n" +
 	"\x05Rules\x12)\n" +
 	"\x04send\x18\x01 \x01(\x0e2\x15.raftchat.fsm.v1.RoleR\x04send\x12-\n" +
 	"\x06invite\x18\x02 \x01(\x0e2\x15.raftchat.fsm.v1.RoleR\x06invite\x12-\n" +
@@ -8377,7 +9002,8 @@ const file_raftchat_fsm_v1_entry_proto_rawDesc = "" +
 	"\fretention_ms\x18\t \x01(\x03H\x00R\vretentionMs\x88\x01\x01\x128\n" +
 	"\fthread_reply\x18\n" +
 	" \x01(\x0e2\x15.raftchat.fsm.v1.RoleR\vthreadReply\x12%\n" +
-	"\x0eguests_allowed\x18\v \x01(\bR\rguestsAllowedB\x0f\n" +
+	"\x0eguests_allowed\x18\v \x01(\bR\rguestsAllowed\x129\n" +
+	"\rset_slow_mode\x18\x14 \x01(\x0e2\x15.raftchat.fsm.v1.RoleR\vsetSlowModeB\x0f\n" +
 	"\r_retention_ms\"\xcf\x03\n" +
 	"\vSendMessage\x12\x14\n" +
 	"\x04room\x18\x01 \x01(\x04H\x00R\x04room\x12\x14\n" +
@@ -8576,7 +9202,9 @@ const file_raftchat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x04room\x18\x01 \x01(\x04R\x04room\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12)\n" +
 	"\x04role\x18\x03 \x01(\x0e2\x15.raftchat.fsm.v1.RoleR\x04role\x12\x17\n" +
-	"\aend_ban\x18\x04 \x01(\bR\x06endBan\"%\n" +
+	"\aend_ban\x18\x04 \x01(\bR\x06endBan\"F\n" +
+	"\rAdminRestrict\x125\n" +
+	"\brestrict\x18\x01 \x01(\v2\x19.raftchat.fsm.v1.RestrictR\brestrict\"%\n" +
 	"\x0fAdminDeleteRoom\x12\x12\n" +
 	"\x04room\x18\x01 \x01(\x04R\x04room\"\x9a\x01\n" +
 	"\x15AdminSetRecordKeeping\x12\x12\n" +
@@ -8606,7 +9234,7 @@ const file_raftchat_fsm_v1_entry_proto_rawDesc = "" +
 	"\fBackupWindow\x12\x1b\n" +
 	"\twindow_ms\x18\x01 \x01(\x03R\bwindowMs\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x04R\brevision\x12\"\n" +
-	"\rfirst_time_ms\x18\x03 \x01(\x03R\vfirstTimeMs\"\xa9\x03\n" +
+	"\rfirst_time_ms\x18\x03 \x01(\x03R\vfirstTimeMs\"\xa8\x04\n" +
 	"\n" +
 	"EnsureRoom\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12&\n" +
@@ -8621,12 +9249,18 @@ const file_raftchat_fsm_v1_entry_proto_rawDesc = "" +
 	"avatar_uri\x18\t \x01(\tH\x03R\tavatarUri\x88\x01\x01\x12\x1f\n" +
 	"\barchived\x18\n" +
 	" \x01(\bH\x04R\barchived\x88\x01\x01\x12#\n" +
-	"\rkeep_versions\x18\v \x01(\bR\fkeepVersionsB\x0f\n" +
+	"\rkeep_versions\x18\v \x01(\bR\fkeepVersions\x12\x1d\n" +
+	"\n" +
+	"rules_mask\x18F \x01(\x04R\trulesMask\x12+\n" +
+	"\x0fdelete_after_ms\x18G \x01(\x03H\x05R\rdeleteAfterMs\x88\x01\x01\x12\x1d\n" +
+	"\n" +
+	"must_exist\x18H \x01(\bR\tmustExistB\x0f\n" +
 	"\r_display_nameB\a\n" +
 	"\x05_dataB\b\n" +
 	"\x06_topicB\r\n" +
 	"\v_avatar_uriB\v\n" +
-	"\t_archived\"=\n" +
+	"\t_archivedB\x12\n" +
+	"\x10_delete_after_ms\"=\n" +
 	"\rRemoveMembers\x12\x12\n" +
 	"\x04room\x18\x01 \x01(\x04R\x04room\x12\x18\n" +
 	"\amembers\x18\x02 \x03(\tR\amembers\"]\n" +
@@ -8662,7 +9296,7 @@ const file_raftchat_fsm_v1_entry_proto_rawDesc = "" +
 	"\f_quota_bytesB\x11\n" +
 	"\x0f_max_file_bytesB\x13\n" +
 	"\x11_file_quota_bytesB\x19\n" +
-	"\x17_guest_file_quota_bytes\"\xc8\x03\n" +
+	"\x17_guest_file_quota_bytes\"\x8e\x04\n" +
 	"\x06Result\x12/\n" +
 	"\x06reason\x18\x01 \x01(\x0e2\x17.raftchat.fsm.v1.ReasonR\x06reason\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\x04R\x05index\x12\x17\n" +
@@ -8681,7 +9315,12 @@ const file_raftchat_fsm_v1_entry_proto_rawDesc = "" +
 	"\n" +
 	"over_quota\x18\f \x01(\bR\toverQuota\x12G\n" +
 	"\x0fimport_outcomes\x18\r \x03(\x0e2\x1e.raftchat.fsm.v1.ImportOutcomeR\x0eimportOutcomes\x12\x16\n" +
-	"\x06detail\x18\x0e \x01(\tR\x06detail*\xf0\x0f\n" +
+	"\x06detail\x18\x0e \x01(\tR\x06detail\x12D\n" +
+	"\vrestriction\x18F \x01(\v2\".raftchat.fsm.v1.RestrictionNoticeR\vrestriction\"_\n" +
+	"\x11RestrictionNotice\x12\x12\n" +
+	"\x04room\x18\x01 \x01(\x04R\x04room\x12\x1e\n" +
+	"\vend_time_ms\x18\x02 \x01(\x03R\tendTimeMs\x12\x16\n" +
+	"\x06reason\x18\x03 \x01(\tR\x06reason*\xe7\x10\n" +
 	"\x04Kind\x12\x14\n" +
 	"\x10KIND_UNSPECIFIED\x10\x00\x12\x15\n" +
 	"\x11KIND_FORM_CLUSTER\x10\x01\x12\x19\n" +
@@ -8764,7 +9403,12 @@ const file_raftchat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x17KIND_EXPIRE_INVITATIONS\x10L\x12\x1d\n" +
 	"\x19KIND_EXTEND_BACKUP_WINDOW\x10M\x12\x1b\n" +
 	"\x17KIND_REPLACE_BACKUP_KEY\x10N\x12!\n" +
-	"\x1dKIND_ADMIN_SET_RECORD_KEEPING\x10P*\x8f\x03\n" +
+	"\x1dKIND_ADMIN_SET_RECORD_KEEPING\x10P\x12\x11\n" +
+	"\rKIND_RESTRICT\x10R\x12\x17\n" +
+	"\x13KIND_ADMIN_RESTRICT\x10S\x12\x1c\n" +
+	"\x18KIND_EXPIRE_RESTRICTIONS\x10T\x12\x15\n" +
+	"\x11KIND_EXPIRE_ROOMS\x10U\x12\x14\n" +
+	"\x10KIND_FORGET_ROOM\x10V*\x8f\x03\n" +
 	"\rImportOutcome\x12\x1e\n" +
 	"\x1aIMPORT_OUTCOME_UNSPECIFIED\x10\x00\x12 \n" +
 	"\x1cIMPORT_OUTCOME_WITHOUT_REPLY\x10\x01\x12!\n" +
@@ -8778,7 +9422,11 @@ const file_raftchat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x1bIMPORT_OUTCOME_USER_DELETED\x10\t\x12\x1e\n" +
 	"\x1aIMPORT_OUTCOME_NOT_IN_ROOM\x10\n" +
 	"\x12\"\n" +
-	"\x1eIMPORT_OUTCOME_SENDER_REPLACED\x10\v*\x91\x01\n" +
+	"\x1eIMPORT_OUTCOME_SENDER_REPLACED\x10\v*h\n" +
+	"\x0fRestrictionKind\x12 \n" +
+	"\x1cRESTRICTION_KIND_UNSPECIFIED\x10\x00\x12\x19\n" +
+	"\x15RESTRICTION_KIND_MUTE\x10\x01\x12\x18\n" +
+	"\x14RESTRICTION_KIND_BAN\x10\x02*\x91\x01\n" +
 	"\x11NotificationLevel\x12\"\n" +
 	"\x1eNOTIFICATION_LEVEL_UNSPECIFIED\x10\x00\x12\x1a\n" +
 	"\x16NOTIFICATION_LEVEL_ALL\x10\x01\x12\x1f\n" +
@@ -8805,7 +9453,7 @@ const file_raftchat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x18ACCOUNT_KIND_UNSPECIFIED\x10\x00\x12\x17\n" +
 	"\x13ACCOUNT_KIND_PERSON\x10\x01\x12\x16\n" +
 	"\x12ACCOUNT_KIND_GUEST\x10\x02\x12\x14\n" +
-	"\x10ACCOUNT_KIND_BOT\x10\x03*\xdd\b\n" +
+	"\x10ACCOUNT_KIND_BOT\x10\x03*\xef\b\n" +
 	"\x06Reason\x12\x16\n" +
 	"\x12REASON_UNSPECIFIED\x10\x00\x12\x12\n" +
 	"\x0eREASON_INVALID\x10\x01\x12\x1d\n" +
@@ -8848,7 +9496,8 @@ const file_raftchat_fsm_v1_entry_proto_rawDesc = "" +
 	"\"REASON_BACKUP_DELETION_UNCONFIRMED\x10%\x12$\n" +
 	" REASON_BACKUP_WINDOW_NOT_ALLOWED\x10&\x12\x15\n" +
 	"\x11REASON_LEGAL_HOLD\x10'\x12\x1c\n" +
-	"\x18REASON_CHANGED_ELSEWHERE\x10(B-Z+example.com/chat/internal/state/fsmpb;fsmpbb\x06proto3"
+	"\x18REASON_CHANGED_ELSEWHERE\x10(\x12\x10\n" +
+	"\fREASON_MUTED\x10)B-Z+example.com/chat/internal/state/fsmpb;fsmpbb\x06proto3"
 
 var (
 	file_raftchat_fsm_v1_entry_proto_rawDescOnce sync.Once
@@ -8862,166 +9511,184 @@ func file_raftchat_fsm_v1_entry_proto_rawDescGZIP() []byte {
 	return file_raftchat_fsm_v1_entry_proto_rawDescData
 }
 
-var file_raftchat_fsm_v1_entry_proto_enumTypes = make([]protoimpl.EnumInfo, 7)
-var file_raftchat_fsm_v1_entry_proto_msgTypes = make([]protoimpl.MessageInfo, 97)
+var file_raftchat_fsm_v1_entry_proto_enumTypes = make([]protoimpl.EnumInfo, 8)
+var file_raftchat_fsm_v1_entry_proto_msgTypes = make([]protoimpl.MessageInfo, 104)
 var file_raftchat_fsm_v1_entry_proto_goTypes = []any{
 	(Kind)(0),                          // 0: raftchat.fsm.v1.Kind
 	(ImportOutcome)(0),                 // 1: raftchat.fsm.v1.ImportOutcome
-	(NotificationLevel)(0),             // 2: raftchat.fsm.v1.NotificationLevel
-	(RoomKind)(0),                      // 3: raftchat.fsm.v1.RoomKind
-	(Role)(0),                          // 4: raftchat.fsm.v1.Role
-	(AccountKind)(0),                   // 5: raftchat.fsm.v1.AccountKind
-	(Reason)(0),                        // 6: raftchat.fsm.v1.Reason
-	(*Entry)(nil),                      // 7: raftchat.fsm.v1.Entry
-	(*Command)(nil),                    // 8: raftchat.fsm.v1.Command
-	(*Expectation)(nil),                // 9: raftchat.fsm.v1.Expectation
-	(*Consequences)(nil),               // 10: raftchat.fsm.v1.Consequences
-	(*ImportMessages)(nil),             // 11: raftchat.fsm.v1.ImportMessages
-	(*FormCluster)(nil),                // 12: raftchat.fsm.v1.FormCluster
-	(*RegisterAccount)(nil),            // 13: raftchat.fsm.v1.RegisterAccount
-	(*ChangePassword)(nil),             // 14: raftchat.fsm.v1.ChangePassword
-	(*DeleteAccount)(nil),              // 15: raftchat.fsm.v1.DeleteAccount
-	(*UpdateAccount)(nil),              // 16: raftchat.fsm.v1.UpdateAccount
-	(*SetHostProfile)(nil),             // 17: raftchat.fsm.v1.SetHostProfile
-	(*BlockAccount)(nil),               // 18: raftchat.fsm.v1.BlockAccount
-	(*CreateSession)(nil),              // 19: raftchat.fsm.v1.CreateSession
-	(*RevokeSession)(nil),              // 20: raftchat.fsm.v1.RevokeSession
-	(*UpdateSession)(nil),              // 21: raftchat.fsm.v1.UpdateSession
-	(*RemovePushToken)(nil),            // 22: raftchat.fsm.v1.RemovePushToken
-	(*OpenDirectRoom)(nil),             // 23: raftchat.fsm.v1.OpenDirectRoom
-	(*CreateRoom)(nil),                 // 24: raftchat.fsm.v1.CreateRoom
-	(*JoinRoom)(nil),                   // 25: raftchat.fsm.v1.JoinRoom
-	(*LeaveRoom)(nil),                  // 26: raftchat.fsm.v1.LeaveRoom
-	(*ArchiveRoom)(nil),                // 27: raftchat.fsm.v1.ArchiveRoom
-	(*UpdateRoom)(nil),                 // 28: raftchat.fsm.v1.UpdateRoom
-	(*SetRole)(nil),                    // 29: raftchat.fsm.v1.SetRole
-	(*UpdateNotificationSettings)(nil), // 30: raftchat.fsm.v1.UpdateNotificationSettings
-	(*NotificationSettings)(nil),       // 31: raftchat.fsm.v1.NotificationSettings
-	(*DeleteRoom)(nil),                 // 32: raftchat.fsm.v1.DeleteRoom
-	(*TrimRoom)(nil),                   // 33: raftchat.fsm.v1.TrimRoom
-	(*CleanRoom)(nil),                  // 34: raftchat.fsm.v1.CleanRoom
-	(*EraseMessages)(nil),              // 35: raftchat.fsm.v1.EraseMessages
-	(*CleanAccount)(nil),               // 36: raftchat.fsm.v1.CleanAccount
-	(*CleanRevocation)(nil),            // 37: raftchat.fsm.v1.CleanRevocation
-	(*CleanReactions)(nil),             // 38: raftchat.fsm.v1.CleanReactions
-	(*ExpireOperations)(nil),           // 39: raftchat.fsm.v1.ExpireOperations
-	(*Rules)(nil),                      // 40: raftchat.fsm.v1.Rules
-	(*SendMessage)(nil),                // 41: raftchat.fsm.v1.SendMessage
-	(*AppendMessage)(nil),              // 42: raftchat.fsm.v1.AppendMessage
-	(*StopMessage)(nil),                // 43: raftchat.fsm.v1.StopMessage
-	(*InterruptMessages)(nil),          // 44: raftchat.fsm.v1.InterruptMessages
-	(*Attachment)(nil),                 // 45: raftchat.fsm.v1.Attachment
-	(*ReserveFile)(nil),                // 46: raftchat.fsm.v1.ReserveFile
-	(*ConfirmFile)(nil),                // 47: raftchat.fsm.v1.ConfirmFile
-	(*AbandonFiles)(nil),               // 48: raftchat.fsm.v1.AbandonFiles
-	(*QueueOrphanFiles)(nil),           // 49: raftchat.fsm.v1.QueueOrphanFiles
-	(*ForgetFiles)(nil),                // 50: raftchat.fsm.v1.ForgetFiles
-	(*UpdateMessage)(nil),              // 51: raftchat.fsm.v1.UpdateMessage
-	(*DeleteMessages)(nil),             // 52: raftchat.fsm.v1.DeleteMessages
-	(*React)(nil),                      // 53: raftchat.fsm.v1.React
-	(*PinMessage)(nil),                 // 54: raftchat.fsm.v1.PinMessage
-	(*SaveMessage)(nil),                // 55: raftchat.fsm.v1.SaveMessage
-	(*ReportMessage)(nil),              // 56: raftchat.fsm.v1.ReportMessage
-	(*DeleteReports)(nil),              // 57: raftchat.fsm.v1.DeleteReports
-	(*RegisterSink)(nil),               // 58: raftchat.fsm.v1.RegisterSink
-	(*AdvanceSink)(nil),                // 59: raftchat.fsm.v1.AdvanceSink
-	(*SkipSinkEvents)(nil),             // 60: raftchat.fsm.v1.SkipSinkEvents
-	(*TrimSinkEvents)(nil),             // 61: raftchat.fsm.v1.TrimSinkEvents
-	(*RecordRejection)(nil),            // 62: raftchat.fsm.v1.RecordRejection
-	(*HideMessages)(nil),               // 63: raftchat.fsm.v1.HideMessages
-	(*MarkRead)(nil),                   // 64: raftchat.fsm.v1.MarkRead
-	(*RaiseLevel)(nil),                 // 65: raftchat.fsm.v1.RaiseLevel
-	(*RecordStateHash)(nil),            // 66: raftchat.fsm.v1.RecordStateHash
-	(*VerifyState)(nil),                // 67: raftchat.fsm.v1.VerifyState
-	(*ReplaceBackupKey)(nil),           // 68: raftchat.fsm.v1.ReplaceBackupKey
-	(*RemoveServers)(nil),              // 69: raftchat.fsm.v1.RemoveServers
-	(*KeepServers)(nil),                // 70: raftchat.fsm.v1.KeepServers
-	(*ReplaceBucketGeneration)(nil),    // 71: raftchat.fsm.v1.ReplaceBucketGeneration
-	(*CreateGuest)(nil),                // 72: raftchat.fsm.v1.CreateGuest
-	(*RenewSession)(nil),               // 73: raftchat.fsm.v1.RenewSession
-	(*ExpireGuest)(nil),                // 74: raftchat.fsm.v1.ExpireGuest
-	(*ExpireInvitations)(nil),          // 75: raftchat.fsm.v1.ExpireInvitations
-	(*ExpireNames)(nil),                // 76: raftchat.fsm.v1.ExpireNames
-	(*AdminUpdateAccount)(nil),         // 77: raftchat.fsm.v1.AdminUpdateAccount
-	(*AdminCreateToken)(nil),           // 78: raftchat.fsm.v1.AdminCreateToken
-	(*AdminDeleteAccount)(nil),         // 79: raftchat.fsm.v1.AdminDeleteAccount
-	(*AdminReleaseName)(nil),           // 80: raftchat.fsm.v1.AdminReleaseName
-	(*AdminSetRole)(nil),               // 81: raftchat.fsm.v1.AdminSetRole
-	(*AdminDeleteRoom)(nil),            // 82: raftchat.fsm.v1.AdminDeleteRoom
-	(*AdminSetRecordKeeping)(nil),      // 83: raftchat.fsm.v1.AdminSetRecordKeeping
-	(*AdminDeleteMessages)(nil),        // 84: raftchat.fsm.v1.AdminDeleteMessages
-	(*AdminResolveReport)(nil),         // 85: raftchat.fsm.v1.AdminResolveReport
-	(*AdminUpdateSettings)(nil),        // 86: raftchat.fsm.v1.AdminUpdateSettings
-	(*ExtendBackupWindow)(nil),         // 87: raftchat.fsm.v1.ExtendBackupWindow
-	(*BackupWindow)(nil),               // 88: raftchat.fsm.v1.BackupWindow
-	(*EnsureRoom)(nil),                 // 89: raftchat.fsm.v1.EnsureRoom
-	(*RemoveMembers)(nil),              // 90: raftchat.fsm.v1.RemoveMembers
-	(*PostMessage)(nil),                // 91: raftchat.fsm.v1.PostMessage
-	(*UpdatePost)(nil),                 // 92: raftchat.fsm.v1.UpdatePost
-	(*AppendPost)(nil),                 // 93: raftchat.fsm.v1.AppendPost
-	(*Settings)(nil),                   // 94: raftchat.fsm.v1.Settings
-	(*Result)(nil),                     // 95: raftchat.fsm.v1.Result
-	(*ImportMessages_Details)(nil),     // 96: raftchat.fsm.v1.ImportMessages.Details
-	(*ImportMessages_Membership)(nil),  // 97: raftchat.fsm.v1.ImportMessages.Membership
-	(*ImportMessages_Account)(nil),     // 98: raftchat.fsm.v1.ImportMessages.Account
-	(*ImportMessages_User)(nil),        // 99: raftchat.fsm.v1.ImportMessages.User
-	(*ImportMessages_Message)(nil),     // 100: raftchat.fsm.v1.ImportMessages.Message
-	(*ImportMessages_Version)(nil),     // 101: raftchat.fsm.v1.ImportMessages.Version
-	(*ImportMessages_Reaction)(nil),    // 102: raftchat.fsm.v1.ImportMessages.Reaction
-	(*InterruptMessages_Message)(nil),  // 103: raftchat.fsm.v1.InterruptMessages.Message
+	(RestrictionKind)(0),               // 2: raftchat.fsm.v1.RestrictionKind
+	(NotificationLevel)(0),             // 3: raftchat.fsm.v1.NotificationLevel
+	(RoomKind)(0),                      // 4: raftchat.fsm.v1.RoomKind
+	(Role)(0),                          // 5: raftchat.fsm.v1.Role
+	(AccountKind)(0),                   // 6: raftchat.fsm.v1.AccountKind
+	(Reason)(0),                        // 7: raftchat.fsm.v1.Reason
+	(*Entry)(nil),                      // 8: raftchat.fsm.v1.Entry
+	(*Command)(nil),                    // 9: raftchat.fsm.v1.Command
+	(*Expectation)(nil),                // 10: raftchat.fsm.v1.Expectation
+	(*Consequences)(nil),               // 11: raftchat.fsm.v1.Consequences
+	(*ImportMessages)(nil),             // 12: raftchat.fsm.v1.ImportMessages
+	(*FormCluster)(nil),                // 13: raftchat.fsm.v1.FormCluster
+	(*RegisterAccount)(nil),            // 14: raftchat.fsm.v1.RegisterAccount
+	(*ChangePassword)(nil),             // 15: raftchat.fsm.v1.ChangePassword
+	(*DeleteAccount)(nil),              // 16: raftchat.fsm.v1.DeleteAccount
+	(*UpdateAccount)(nil),              // 17: raftchat.fsm.v1.UpdateAccount
+	(*SetHostProfile)(nil),             // 18: raftchat.fsm.v1.SetHostProfile
+	(*BlockAccount)(nil),               // 19: raftchat.fsm.v1.BlockAccount
+	(*CreateSession)(nil),              // 20: raftchat.fsm.v1.CreateSession
+	(*RevokeSession)(nil),              // 21: raftchat.fsm.v1.RevokeSession
+	(*UpdateSession)(nil),              // 22: raftchat.fsm.v1.UpdateSession
+	(*RemovePushToken)(nil),            // 23: raftchat.fsm.v1.RemovePushToken
+	(*OpenDirectRoom)(nil),             // 24: raftchat.fsm.v1.OpenDirectRoom
+	(*CreateRoom)(nil),                 // 25: raftchat.fsm.v1.CreateRoom
+	(*JoinRoom)(nil),                   // 26: raftchat.fsm.v1.JoinRoom
+	(*LeaveRoom)(nil),                  // 27: raftchat.fsm.v1.LeaveRoom
+	(*ArchiveRoom)(nil),                // 28: raftchat.fsm.v1.ArchiveRoom
+	(*UpdateRoom)(nil),                 // 29: raftchat.fsm.v1.UpdateRoom
+	(*SetRole)(nil),                    // 30: raftchat.fsm.v1.SetRole
+	(*Restrict)(nil),                   // 31: raftchat.fsm.v1.Restrict
+	(*Restriction)(nil),                // 32: raftchat.fsm.v1.Restriction
+	(*ExpireRestrictions)(nil),         // 33: raftchat.fsm.v1.ExpireRestrictions
+	(*ExpireRooms)(nil),                // 34: raftchat.fsm.v1.ExpireRooms
+	(*ForgetRoom)(nil),                 // 35: raftchat.fsm.v1.ForgetRoom
+	(*UpdateNotificationSettings)(nil), // 36: raftchat.fsm.v1.UpdateNotificationSettings
+	(*NotificationSettings)(nil),       // 37: raftchat.fsm.v1.NotificationSettings
+	(*DeleteRoom)(nil),                 // 38: raftchat.fsm.v1.DeleteRoom
+	(*TrimRoom)(nil),                   // 39: raftchat.fsm.v1.TrimRoom
+	(*CleanRoom)(nil),                  // 40: raftchat.fsm.v1.CleanRoom
+	(*EraseMessages)(nil),              // 41: raftchat.fsm.v1.EraseMessages
+	(*CleanAccount)(nil),               // 42: raftchat.fsm.v1.CleanAccount
+	(*CleanRevocation)(nil),            // 43: raftchat.fsm.v1.CleanRevocation
+	(*CleanReactions)(nil),             // 44: raftchat.fsm.v1.CleanReactions
+	(*ExpireOperations)(nil),           // 45: raftchat.fsm.v1.ExpireOperations
+	(*Rules)(nil),                      // 46: raftchat.fsm.v1.Rules
+	(*SendMessage)(nil),                // 47: raftchat.fsm.v1.SendMessage
+	(*AppendMessage)(nil),              // 48: raftchat.fsm.v1.AppendMessage
+	(*StopMessage)(nil),                // 49: raftchat.fsm.v1.StopMessage
+	(*InterruptMessages)(nil),          // 50: raftchat.fsm.v1.InterruptMessages
+	(*Attachment)(nil),                 // 51: raftchat.fsm.v1.Attachment
+	(*ReserveFile)(nil),                // 52: raftchat.fsm.v1.ReserveFile
+	(*ConfirmFile)(nil),                // 53: raftchat.fsm.v1.ConfirmFile
+	(*AbandonFiles)(nil),               // 54: raftchat.fsm.v1.AbandonFiles
+	(*QueueOrphanFiles)(nil),           // 55: raftchat.fsm.v1.QueueOrphanFiles
+	(*ForgetFiles)(nil),                // 56: raftchat.fsm.v1.ForgetFiles
+	(*UpdateMessage)(nil),              // 57: raftchat.fsm.v1.UpdateMessage
+	(*DeleteMessages)(nil),             // 58: raftchat.fsm.v1.DeleteMessages
+	(*React)(nil),                      // 59: raftchat.fsm.v1.React
+	(*PinMessage)(nil),                 // 60: raftchat.fsm.v1.PinMessage
+	(*SaveMessage)(nil),                // 61: raftchat.fsm.v1.SaveMessage
+	(*ReportMessage)(nil),              // 62: raftchat.fsm.v1.ReportMessage
+	(*DeleteReports)(nil),              // 63: raftchat.fsm.v1.DeleteReports
+	(*RegisterSink)(nil),               // 64: raftchat.fsm.v1.RegisterSink
+	(*AdvanceSink)(nil),                // 65: raftchat.fsm.v1.AdvanceSink
+	(*SkipSinkEvents)(nil),             // 66: raftchat.fsm.v1.SkipSinkEvents
+	(*TrimSinkEvents)(nil),             // 67: raftchat.fsm.v1.TrimSinkEvents
+	(*RecordRejection)(nil),            // 68: raftchat.fsm.v1.RecordRejection
+	(*HideMessages)(nil),               // 69: raftchat.fsm.v1.HideMessages
+	(*MarkRead)(nil),                   // 70: raftchat.fsm.v1.MarkRead
+	(*RaiseLevel)(nil),                 // 71: raftchat.fsm.v1.RaiseLevel
+	(*RecordStateHash)(nil),            // 72: raftchat.fsm.v1.RecordStateHash
+	(*VerifyState)(nil),                // 73: raftchat.fsm.v1.VerifyState
+	(*ReplaceBackupKey)(nil),           // 74: raftchat.fsm.v1.ReplaceBackupKey
+	(*RemoveServers)(nil),              // 75: raftchat.fsm.v1.RemoveServers
+	(*KeepServers)(nil),                // 76: raftchat.fsm.v1.KeepServers
+	(*ReplaceBucketGeneration)(nil),    // 77: raftchat.fsm.v1.ReplaceBucketGeneration
+	(*CreateGuest)(nil),                // 78: raftchat.fsm.v1.CreateGuest
+	(*RenewSession)(nil),               // 79: raftchat.fsm.v1.RenewSession
+	(*ExpireGuest)(nil),                // 80: raftchat.fsm.v1.ExpireGuest
+	(*ExpireInvitations)(nil),          // 81: raftchat.fsm.v1.ExpireInvitations
+	(*ExpireNames)(nil),                // 82: raftchat.fsm.v1.ExpireNames
+	(*AdminUpdateAccount)(nil),         // 83: raftchat.fsm.v1.AdminUpdateAccount
+	(*AdminCreateToken)(nil),           // 84: raftchat.fsm.v1.AdminCreateToken
+	(*AdminDeleteAccount)(nil),         // 85: raftchat.fsm.v1.AdminDeleteAccount
+	(*AdminReleaseName)(nil),           // 86: raftchat.fsm.v1.AdminReleaseName
+	(*AdminSetRole)(nil),               // 87: raftchat.fsm.v1.AdminSetRole
+	(*AdminRestrict)(nil),              // 88: raftchat.fsm.v1.AdminRestrict
+	(*AdminDeleteRoom)(nil),            // 89: raftchat.fsm.v1.AdminDeleteRoom
+	(*AdminSetRecordKeeping)(nil),      // 90: raftchat.fsm.v1.AdminSetRecordKeeping
+	(*AdminDeleteMessages)(nil),        // 91: raftchat.fsm.v1.AdminDeleteMessages
+	(*AdminResolveReport)(nil),         // 92: raftchat.fsm.v1.AdminResolveReport
+	(*AdminUpdateSettings)(nil),        // 93: raftchat.fsm.v1.AdminUpdateSettings
+	(*ExtendBackupWindow)(nil),         // 94: raftchat.fsm.v1.ExtendBackupWindow
+	(*BackupWindow)(nil),               // 95: raftchat.fsm.v1.BackupWindow
+	(*EnsureRoom)(nil),                 // 96: raftchat.fsm.v1.EnsureRoom
+	(*RemoveMembers)(nil),              // 97: raftchat.fsm.v1.RemoveMembers
+	(*PostMessage)(nil),                // 98: raftchat.fsm.v1.PostMessage
+	(*UpdatePost)(nil),                 // 99: raftchat.fsm.v1.UpdatePost
+	(*AppendPost)(nil),                 // 100: raftchat.fsm.v1.AppendPost
+	(*Settings)(nil),                   // 101: raftchat.fsm.v1.Settings
+	(*Result)(nil),                     // 102: raftchat.fsm.v1.Result
+	(*RestrictionNotice)(nil),          // 103: raftchat.fsm.v1.RestrictionNotice
+	(*ImportMessages_Details)(nil),     // 104: raftchat.fsm.v1.ImportMessages.Details
+	(*ImportMessages_Membership)(nil),  // 105: raftchat.fsm.v1.ImportMessages.Membership
+	(*ImportMessages_Account)(nil),     // 106: raftchat.fsm.v1.ImportMessages.Account
+	(*ImportMessages_User)(nil),        // 107: raftchat.fsm.v1.ImportMessages.User
+	(*ImportMessages_Message)(nil),     // 108: raftchat.fsm.v1.ImportMessages.Message
+	(*ImportMessages_Version)(nil),     // 109: raftchat.fsm.v1.ImportMessages.Version
+	(*ImportMessages_Reaction)(nil),    // 110: raftchat.fsm.v1.ImportMessages.Reaction
+	(*InterruptMessages_Message)(nil),  // 111: raftchat.fsm.v1.InterruptMessages.Message
 }
 var file_raftchat_fsm_v1_entry_proto_depIdxs = []int32{
-	8,   // 0: raftchat.fsm.v1.Entry.commands:type_name -> raftchat.fsm.v1.Command
+	9,   // 0: raftchat.fsm.v1.Entry.commands:type_name -> raftchat.fsm.v1.Command
 	0,   // 1: raftchat.fsm.v1.Command.kind:type_name -> raftchat.fsm.v1.Kind
-	9,   // 2: raftchat.fsm.v1.Command.expected:type_name -> raftchat.fsm.v1.Expectation
-	4,   // 3: raftchat.fsm.v1.Expectation.role:type_name -> raftchat.fsm.v1.Role
-	10,  // 4: raftchat.fsm.v1.Expectation.consequences:type_name -> raftchat.fsm.v1.Consequences
-	100, // 5: raftchat.fsm.v1.ImportMessages.messages:type_name -> raftchat.fsm.v1.ImportMessages.Message
-	99,  // 6: raftchat.fsm.v1.ImportMessages.users:type_name -> raftchat.fsm.v1.ImportMessages.User
-	96,  // 7: raftchat.fsm.v1.ImportMessages.details:type_name -> raftchat.fsm.v1.ImportMessages.Details
-	97,  // 8: raftchat.fsm.v1.ImportMessages.memberships:type_name -> raftchat.fsm.v1.ImportMessages.Membership
-	98,  // 9: raftchat.fsm.v1.ImportMessages.accounts:type_name -> raftchat.fsm.v1.ImportMessages.Account
-	5,   // 10: raftchat.fsm.v1.SetHostProfile.kind:type_name -> raftchat.fsm.v1.AccountKind
-	3,   // 11: raftchat.fsm.v1.CreateRoom.kind:type_name -> raftchat.fsm.v1.RoomKind
-	40,  // 12: raftchat.fsm.v1.CreateRoom.rules:type_name -> raftchat.fsm.v1.Rules
-	40,  // 13: raftchat.fsm.v1.UpdateRoom.rules:type_name -> raftchat.fsm.v1.Rules
-	4,   // 14: raftchat.fsm.v1.SetRole.role:type_name -> raftchat.fsm.v1.Role
-	31,  // 15: raftchat.fsm.v1.UpdateNotificationSettings.settings:type_name -> raftchat.fsm.v1.NotificationSettings
-	2,   // 16: raftchat.fsm.v1.NotificationSettings.level:type_name -> raftchat.fsm.v1.NotificationLevel
-	4,   // 17: raftchat.fsm.v1.Rules.send:type_name -> raftchat.fsm.v1.Role
-	4,   // 18: raftchat.fsm.v1.Rules.invite:type_name -> raftchat.fsm.v1.Role
-	4,   // 19: raftchat.fsm.v1.Rules.update:type_name -> raftchat.fsm.v1.Role
-	4,   // 20: raftchat.fsm.v1.Rules.react:type_name -> raftchat.fsm.v1.Role
-	4,   // 21: raftchat.fsm.v1.Rules.mention_everyone:type_name -> raftchat.fsm.v1.Role
-	4,   // 22: raftchat.fsm.v1.Rules.pin:type_name -> raftchat.fsm.v1.Role
-	4,   // 23: raftchat.fsm.v1.Rules.thread_reply:type_name -> raftchat.fsm.v1.Role
-	45,  // 24: raftchat.fsm.v1.SendMessage.attachments:type_name -> raftchat.fsm.v1.Attachment
-	103, // 25: raftchat.fsm.v1.InterruptMessages.messages:type_name -> raftchat.fsm.v1.InterruptMessages.Message
-	45,  // 26: raftchat.fsm.v1.UpdateMessage.attachments:type_name -> raftchat.fsm.v1.Attachment
-	5,   // 27: raftchat.fsm.v1.AdminUpdateAccount.kind:type_name -> raftchat.fsm.v1.AccountKind
-	4,   // 28: raftchat.fsm.v1.AdminSetRole.role:type_name -> raftchat.fsm.v1.Role
-	94,  // 29: raftchat.fsm.v1.AdminUpdateSettings.settings:type_name -> raftchat.fsm.v1.Settings
-	40,  // 30: raftchat.fsm.v1.EnsureRoom.rules:type_name -> raftchat.fsm.v1.Rules
-	41,  // 31: raftchat.fsm.v1.PostMessage.message:type_name -> raftchat.fsm.v1.SendMessage
-	51,  // 32: raftchat.fsm.v1.UpdatePost.update:type_name -> raftchat.fsm.v1.UpdateMessage
-	42,  // 33: raftchat.fsm.v1.AppendPost.append:type_name -> raftchat.fsm.v1.AppendMessage
-	88,  // 34: raftchat.fsm.v1.Settings.backup_window:type_name -> raftchat.fsm.v1.BackupWindow
-	6,   // 35: raftchat.fsm.v1.Result.reason:type_name -> raftchat.fsm.v1.Reason
-	1,   // 36: raftchat.fsm.v1.Result.import_outcomes:type_name -> raftchat.fsm.v1.ImportOutcome
-	40,  // 37: raftchat.fsm.v1.ImportMessages.Details.rules:type_name -> raftchat.fsm.v1.Rules
-	4,   // 38: raftchat.fsm.v1.ImportMessages.Membership.role:type_name -> raftchat.fsm.v1.Role
-	4,   // 39: raftchat.fsm.v1.ImportMessages.Membership.restricted_by:type_name -> raftchat.fsm.v1.Role
-	31,  // 40: raftchat.fsm.v1.ImportMessages.Membership.settings:type_name -> raftchat.fsm.v1.NotificationSettings
-	5,   // 41: raftchat.fsm.v1.ImportMessages.Account.kind:type_name -> raftchat.fsm.v1.AccountKind
-	102, // 42: raftchat.fsm.v1.ImportMessages.Message.reactions:type_name -> raftchat.fsm.v1.ImportMessages.Reaction
-	45,  // 43: raftchat.fsm.v1.ImportMessages.Message.attachments:type_name -> raftchat.fsm.v1.Attachment
-	101, // 44: raftchat.fsm.v1.ImportMessages.Message.versions:type_name -> raftchat.fsm.v1.ImportMessages.Version
-	45,  // 45: raftchat.fsm.v1.ImportMessages.Version.attachments:type_name -> raftchat.fsm.v1.Attachment
-	46,  // [46:46] is the sub-list for method output_type
-	46,  // [46:46] is the sub-list for method input_type
-	46,  // [46:46] is the sub-list for extension type_name
-	46,  // [46:46] is the sub-list for extension extendee
-	0,   // [0:46] is the sub-list for field type_name
+	10,  // 2: raftchat.fsm.v1.Command.expected:type_name -> raftchat.fsm.v1.Expectation
+	5,   // 3: raftchat.fsm.v1.Expectation.role:type_name -> raftchat.fsm.v1.Role
+	11,  // 4: raftchat.fsm.v1.Expectation.consequences:type_name -> raftchat.fsm.v1.Consequences
+	108, // 5: raftchat.fsm.v1.ImportMessages.messages:type_name -> raftchat.fsm.v1.ImportMessages.Message
+	107, // 6: raftchat.fsm.v1.ImportMessages.users:type_name -> raftchat.fsm.v1.ImportMessages.User
+	104, // 7: raftchat.fsm.v1.ImportMessages.details:type_name -> raftchat.fsm.v1.ImportMessages.Details
+	105, // 8: raftchat.fsm.v1.ImportMessages.memberships:type_name -> raftchat.fsm.v1.ImportMessages.Membership
+	106, // 9: raftchat.fsm.v1.ImportMessages.accounts:type_name -> raftchat.fsm.v1.ImportMessages.Account
+	6,   // 10: raftchat.fsm.v1.SetHostProfile.kind:type_name -> raftchat.fsm.v1.AccountKind
+	4,   // 11: raftchat.fsm.v1.CreateRoom.kind:type_name -> raftchat.fsm.v1.RoomKind
+	46,  // 12: raftchat.fsm.v1.CreateRoom.rules:type_name -> raftchat.fsm.v1.Rules
+	46,  // 13: raftchat.fsm.v1.UpdateRoom.rules:type_name -> raftchat.fsm.v1.Rules
+	5,   // 14: raftchat.fsm.v1.SetRole.role:type_name -> raftchat.fsm.v1.Role
+	2,   // 15: raftchat.fsm.v1.Restrict.kind:type_name -> raftchat.fsm.v1.RestrictionKind
+	5,   // 16: raftchat.fsm.v1.Restriction.rank:type_name -> raftchat.fsm.v1.Role
+	5,   // 17: raftchat.fsm.v1.Restriction.reader_rank:type_name -> raftchat.fsm.v1.Role
+	37,  // 18: raftchat.fsm.v1.UpdateNotificationSettings.settings:type_name -> raftchat.fsm.v1.NotificationSettings
+	3,   // 19: raftchat.fsm.v1.NotificationSettings.level:type_name -> raftchat.fsm.v1.NotificationLevel
+	5,   // 20: raftchat.fsm.v1.Rules.send:type_name -> raftchat.fsm.v1.Role
+	5,   // 21: raftchat.fsm.v1.Rules.invite:type_name -> raftchat.fsm.v1.Role
+	5,   // 22: raftchat.fsm.v1.Rules.update:type_name -> raftchat.fsm.v1.Role
+	5,   // 23: raftchat.fsm.v1.Rules.react:type_name -> raftchat.fsm.v1.Role
+	5,   // 24: raftchat.fsm.v1.Rules.mention_everyone:type_name -> raftchat.fsm.v1.Role
+	5,   // 25: raftchat.fsm.v1.Rules.pin:type_name -> raftchat.fsm.v1.Role
+	5,   // 26: raftchat.fsm.v1.Rules.thread_reply:type_name -> raftchat.fsm.v1.Role
+	5,   // 27: raftchat.fsm.v1.Rules.set_slow_mode:type_name -> raftchat.fsm.v1.Role
+	51,  // 28: raftchat.fsm.v1.SendMessage.attachments:type_name -> raftchat.fsm.v1.Attachment
+	111, // 29: raftchat.fsm.v1.InterruptMessages.messages:type_name -> raftchat.fsm.v1.InterruptMessages.Message
+	51,  // 30: raftchat.fsm.v1.UpdateMessage.attachments:type_name -> raftchat.fsm.v1.Attachment
+	6,   // 31: raftchat.fsm.v1.AdminUpdateAccount.kind:type_name -> raftchat.fsm.v1.AccountKind
+	5,   // 32: raftchat.fsm.v1.AdminSetRole.role:type_name -> raftchat.fsm.v1.Role
+	31,  // 33: raftchat.fsm.v1.AdminRestrict.restrict:type_name -> raftchat.fsm.v1.Restrict
+	101, // 34: raftchat.fsm.v1.AdminUpdateSettings.settings:type_name -> raftchat.fsm.v1.Settings
+	46,  // 35: raftchat.fsm.v1.EnsureRoom.rules:type_name -> raftchat.fsm.v1.Rules
+	47,  // 36: raftchat.fsm.v1.PostMessage.message:type_name -> raftchat.fsm.v1.SendMessage
+	57,  // 37: raftchat.fsm.v1.UpdatePost.update:type_name -> raftchat.fsm.v1.UpdateMessage
+	48,  // 38: raftchat.fsm.v1.AppendPost.append:type_name -> raftchat.fsm.v1.AppendMessage
+	95,  // 39: raftchat.fsm.v1.Settings.backup_window:type_name -> raftchat.fsm.v1.BackupWindow
+	7,   // 40: raftchat.fsm.v1.Result.reason:type_name -> raftchat.fsm.v1.Reason
+	1,   // 41: raftchat.fsm.v1.Result.import_outcomes:type_name -> raftchat.fsm.v1.ImportOutcome
+	103, // 42: raftchat.fsm.v1.Result.restriction:type_name -> raftchat.fsm.v1.RestrictionNotice
+	46,  // 43: raftchat.fsm.v1.ImportMessages.Details.rules:type_name -> raftchat.fsm.v1.Rules
+	5,   // 44: raftchat.fsm.v1.ImportMessages.Membership.role:type_name -> raftchat.fsm.v1.Role
+	5,   // 45: raftchat.fsm.v1.ImportMessages.Membership.restricted_by:type_name -> raftchat.fsm.v1.Role
+	37,  // 46: raftchat.fsm.v1.ImportMessages.Membership.settings:type_name -> raftchat.fsm.v1.NotificationSettings
+	32,  // 47: raftchat.fsm.v1.ImportMessages.Membership.mute:type_name -> raftchat.fsm.v1.Restriction
+	32,  // 48: raftchat.fsm.v1.ImportMessages.Membership.ban:type_name -> raftchat.fsm.v1.Restriction
+	6,   // 49: raftchat.fsm.v1.ImportMessages.Account.kind:type_name -> raftchat.fsm.v1.AccountKind
+	32,  // 50: raftchat.fsm.v1.ImportMessages.Account.mute:type_name -> raftchat.fsm.v1.Restriction
+	32,  // 51: raftchat.fsm.v1.ImportMessages.Account.ban:type_name -> raftchat.fsm.v1.Restriction
+	110, // 52: raftchat.fsm.v1.ImportMessages.Message.reactions:type_name -> raftchat.fsm.v1.ImportMessages.Reaction
+	51,  // 53: raftchat.fsm.v1.ImportMessages.Message.attachments:type_name -> raftchat.fsm.v1.Attachment
+	109, // 54: raftchat.fsm.v1.ImportMessages.Message.versions:type_name -> raftchat.fsm.v1.ImportMessages.Version
+	51,  // 55: raftchat.fsm.v1.ImportMessages.Version.attachments:type_name -> raftchat.fsm.v1.Attachment
+	56,  // [56:56] is the sub-list for method output_type
+	56,  // [56:56] is the sub-list for method input_type
+	56,  // [56:56] is the sub-list for extension type_name
+	56,  // [56:56] is the sub-list for extension extendee
+	0,   // [0:56] is the sub-list for field type_name
 }
 
 func init() { file_raftchat_fsm_v1_entry_proto_init() }
@@ -9037,27 +9704,27 @@ func file_raftchat_fsm_v1_entry_proto_init() {
 	file_raftchat_fsm_v1_entry_proto_msgTypes[13].OneofWrappers = []any{}
 	file_raftchat_fsm_v1_entry_proto_msgTypes[14].OneofWrappers = []any{}
 	file_raftchat_fsm_v1_entry_proto_msgTypes[21].OneofWrappers = []any{}
-	file_raftchat_fsm_v1_entry_proto_msgTypes[33].OneofWrappers = []any{}
-	file_raftchat_fsm_v1_entry_proto_msgTypes[34].OneofWrappers = []any{
+	file_raftchat_fsm_v1_entry_proto_msgTypes[38].OneofWrappers = []any{}
+	file_raftchat_fsm_v1_entry_proto_msgTypes[39].OneofWrappers = []any{
 		(*SendMessage_Room)(nil),
 		(*SendMessage_Name)(nil),
 		(*SendMessage_RoomKey)(nil),
 	}
-	file_raftchat_fsm_v1_entry_proto_msgTypes[44].OneofWrappers = []any{}
-	file_raftchat_fsm_v1_entry_proto_msgTypes[70].OneofWrappers = []any{}
-	file_raftchat_fsm_v1_entry_proto_msgTypes[76].OneofWrappers = []any{}
-	file_raftchat_fsm_v1_entry_proto_msgTypes[79].OneofWrappers = []any{}
+	file_raftchat_fsm_v1_entry_proto_msgTypes[49].OneofWrappers = []any{}
+	file_raftchat_fsm_v1_entry_proto_msgTypes[75].OneofWrappers = []any{}
 	file_raftchat_fsm_v1_entry_proto_msgTypes[82].OneofWrappers = []any{}
-	file_raftchat_fsm_v1_entry_proto_msgTypes[87].OneofWrappers = []any{}
+	file_raftchat_fsm_v1_entry_proto_msgTypes[85].OneofWrappers = []any{}
+	file_raftchat_fsm_v1_entry_proto_msgTypes[88].OneofWrappers = []any{}
 	file_raftchat_fsm_v1_entry_proto_msgTypes[93].OneofWrappers = []any{}
-	file_raftchat_fsm_v1_entry_proto_msgTypes[94].OneofWrappers = []any{}
+	file_raftchat_fsm_v1_entry_proto_msgTypes[100].OneofWrappers = []any{}
+	file_raftchat_fsm_v1_entry_proto_msgTypes[101].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_raftchat_fsm_v1_entry_proto_rawDesc), len(file_raftchat_fsm_v1_entry_proto_rawDesc)),
-			NumEnums:      7,
-			NumMessages:   97,
+			NumEnums:      8,
+			NumMessages:   104,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

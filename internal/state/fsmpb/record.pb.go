@@ -154,18 +154,19 @@ func (FileStatus) EnumDescriptor() ([]byte, []int) {
 type SinkEventKind int32
 
 const (
-	SinkEventKind_SINK_EVENT_KIND_UNSPECIFIED      SinkEventKind = 0
-	SinkEventKind_SINK_EVENT_KIND_MESSAGE_SENT     SinkEventKind = 1
-	SinkEventKind_SINK_EVENT_KIND_MESSAGE_CHANGED  SinkEventKind = 2
-	SinkEventKind_SINK_EVENT_KIND_MEMBER_CHANGED   SinkEventKind = 3
-	SinkEventKind_SINK_EVENT_KIND_ROOM_CHANGED     SinkEventKind = 4
-	SinkEventKind_SINK_EVENT_KIND_ACCOUNT_CHANGED  SinkEventKind = 5
-	SinkEventKind_SINK_EVENT_KIND_ACCOUNT_DELETED  SinkEventKind = 6
-	SinkEventKind_SINK_EVENT_KIND_MESSAGE_REPORTED SinkEventKind = 7
-	SinkEventKind_SINK_EVENT_KIND_MARKER_MOVED     SinkEventKind = 8
-	SinkEventKind_SINK_EVENT_KIND_MESSAGES_HIDDEN  SinkEventKind = 9
-	SinkEventKind_SINK_EVENT_KIND_SETTINGS_CHANGED SinkEventKind = 10
-	SinkEventKind_SINK_EVENT_KIND_BLOCKS_CHANGED   SinkEventKind = 11
+	SinkEventKind_SINK_EVENT_KIND_UNSPECIFIED         SinkEventKind = 0
+	SinkEventKind_SINK_EVENT_KIND_MESSAGE_SENT        SinkEventKind = 1
+	SinkEventKind_SINK_EVENT_KIND_MESSAGE_CHANGED     SinkEventKind = 2
+	SinkEventKind_SINK_EVENT_KIND_MEMBER_CHANGED      SinkEventKind = 3
+	SinkEventKind_SINK_EVENT_KIND_ROOM_CHANGED        SinkEventKind = 4
+	SinkEventKind_SINK_EVENT_KIND_ACCOUNT_CHANGED     SinkEventKind = 5
+	SinkEventKind_SINK_EVENT_KIND_ACCOUNT_DELETED     SinkEventKind = 6
+	SinkEventKind_SINK_EVENT_KIND_MESSAGE_REPORTED    SinkEventKind = 7
+	SinkEventKind_SINK_EVENT_KIND_MARKER_MOVED        SinkEventKind = 8
+	SinkEventKind_SINK_EVENT_KIND_MESSAGES_HIDDEN     SinkEventKind = 9
+	SinkEventKind_SINK_EVENT_KIND_SETTINGS_CHANGED    SinkEventKind = 10
+	SinkEventKind_SINK_EVENT_KIND_BLOCKS_CHANGED      SinkEventKind = 11
+	SinkEventKind_SINK_EVENT_KIND_RESTRICTION_CHANGED SinkEventKind = 13
 )
 
 // Enum value maps for SinkEventKind.
@@ -183,20 +184,22 @@ var (
 		9:  "SINK_EVENT_KIND_MESSAGES_HIDDEN",
 		10: "SINK_EVENT_KIND_SETTINGS_CHANGED",
 		11: "SINK_EVENT_KIND_BLOCKS_CHANGED",
+		13: "SINK_EVENT_KIND_RESTRICTION_CHANGED",
 	}
 	SinkEventKind_value = map[string]int32{
-		"SINK_EVENT_KIND_UNSPECIFIED":      0,
-		"SINK_EVENT_KIND_MESSAGE_SENT":     1,
-		"SINK_EVENT_KIND_MESSAGE_CHANGED":  2,
-		"SINK_EVENT_KIND_MEMBER_CHANGED":   3,
-		"SINK_EVENT_KIND_ROOM_CHANGED":     4,
-		"SINK_EVENT_KIND_ACCOUNT_CHANGED":  5,
-		"SINK_EVENT_KIND_ACCOUNT_DELETED":  6,
-		"SINK_EVENT_KIND_MESSAGE_REPORTED": 7,
-		"SINK_EVENT_KIND_MARKER_MOVED":     8,
-		"SINK_EVENT_KIND_MESSAGES_HIDDEN":  9,
-		"SINK_EVENT_KIND_SETTINGS_CHANGED": 10,
-		"SINK_EVENT_KIND_BLOCKS_CHANGED":   11,
+		"SINK_EVENT_KIND_UNSPECIFIED":         0,
+		"SINK_EVENT_KIND_MESSAGE_SENT":        1,
+		"SINK_EVENT_KIND_MESSAGE_CHANGED":     2,
+		"SINK_EVENT_KIND_MEMBER_CHANGED":      3,
+		"SINK_EVENT_KIND_ROOM_CHANGED":        4,
+		"SINK_EVENT_KIND_ACCOUNT_CHANGED":     5,
+		"SINK_EVENT_KIND_ACCOUNT_DELETED":     6,
+		"SINK_EVENT_KIND_MESSAGE_REPORTED":    7,
+		"SINK_EVENT_KIND_MARKER_MOVED":        8,
+		"SINK_EVENT_KIND_MESSAGES_HIDDEN":     9,
+		"SINK_EVENT_KIND_SETTINGS_CHANGED":    10,
+		"SINK_EVENT_KIND_BLOCKS_CHANGED":      11,
+		"SINK_EVENT_KIND_RESTRICTION_CHANGED": 13,
 	}
 )
 
@@ -263,9 +266,11 @@ type Meta struct {
 	// Whether there is a sink that is not suspended.
 	HasSinks bool `protobuf:"varint,16,opt,name=has_sinks,json=hasSinks,proto3" json:"has_sinks,omitempty"`
 	// Time of the last restore or recovery, or 0.
-	ResetTimeMs   int64 `protobuf:"varint,17,opt,name=reset_time_ms,json=resetTimeMs,proto3" json:"reset_time_ms,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	ResetTimeMs int64 `protobuf:"varint,17,opt,name=reset_time_ms,json=resetTimeMs,proto3" json:"reset_time_ms,omitempty"`
+	// No restriction ends before this time. 0 if none has an end.
+	RestrictionEndMs int64 `protobuf:"varint,70,opt,name=restriction_end_ms,json=restrictionEndMs,proto3" json:"restriction_end_ms,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *Meta) Reset() {
@@ -417,6 +422,13 @@ func (x *Meta) GetResetTimeMs() int64 {
 	return 0
 }
 
+func (x *Meta) GetRestrictionEndMs() int64 {
+	if x != nil {
+		return x.RestrictionEndMs
+	}
+	return 0
+}
+
 // StateHash is the hash of the state before an entry with RecordStateHash.
 type StateHash struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -512,7 +524,10 @@ type Account struct {
 	HostSession uint64 `protobuf:"varint,18,opt,name=host_session,json=hostSession,proto3" json:"host_session,omitempty"`
 	// Whether the application, and not an operator, has made the account a bot.
 	// Only such a bot can send messages with a type.
-	HostBot       bool `protobuf:"varint,19,opt,name=host_bot,json=hostBot,proto3" json:"host_bot,omitempty"`
+	HostBot bool `protobuf:"varint,19,opt,name=host_bot,json=hostBot,proto3" json:"host_bot,omitempty"`
+	// Number of the account's mutes. Without one, no command has to look for
+	// them.
+	Mutes         uint32 `protobuf:"varint,70,opt,name=mutes,proto3" json:"mutes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -680,6 +695,13 @@ func (x *Account) GetHostBot() bool {
 	return false
 }
 
+func (x *Account) GetMutes() uint32 {
+	if x != nil {
+		return x.Mutes
+	}
+	return 0
+}
+
 // Skeleton says why the names that look like one name are taken. Its key is a
 // hash of their skeleton, which differs between accounts and public rooms.
 // A deleted account also has such a record under a hash of its exact name, and
@@ -797,8 +819,11 @@ type Profile struct {
 	StorageKey []byte `protobuf:"bytes,14,opt,name=storage_key,json=storageKey,proto3" json:"storage_key,omitempty"`
 	// Log position of the last change of the saved messages, under which
 	// AccountEvent has its entry. From feature level 3 on.
-	SavedIndex    uint64 `protobuf:"varint,15,opt,name=saved_index,json=savedIndex,proto3" json:"saved_index,omitempty"`
-	SavedNumber   uint32 `protobuf:"varint,16,opt,name=saved_number,json=savedNumber,proto3" json:"saved_number,omitempty"`
+	SavedIndex  uint64 `protobuf:"varint,15,opt,name=saved_index,json=savedIndex,proto3" json:"saved_index,omitempty"`
+	SavedNumber uint32 `protobuf:"varint,16,opt,name=saved_number,json=savedNumber,proto3" json:"saved_number,omitempty"`
+	// As in Member, for the restrictions that apply everywhere.
+	MuteTimeMs    int64 `protobuf:"varint,70,opt,name=mute_time_ms,json=muteTimeMs,proto3" json:"mute_time_ms,omitempty"`
+	BanTimeMs     int64 `protobuf:"varint,71,opt,name=ban_time_ms,json=banTimeMs,proto3" json:"ban_time_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -941,6 +966,20 @@ func (x *Profile) GetSavedIndex() uint64 {
 func (x *Profile) GetSavedNumber() uint32 {
 	if x != nil {
 		return x.SavedNumber
+	}
+	return 0
+}
+
+func (x *Profile) GetMuteTimeMs() int64 {
+	if x != nil {
+		return x.MuteTimeMs
+	}
+	return 0
+}
+
+func (x *Profile) GetBanTimeMs() int64 {
+	if x != nil {
+		return x.BanTimeMs
 	}
 	return 0
 }
@@ -1189,7 +1228,15 @@ type Room struct {
 	KeepsVersions bool `protobuf:"varint,25,opt,name=keeps_versions,json=keepsVersions,proto3" json:"keeps_versions,omitempty"`
 	// Whether nothing may remove the room's messages and versions. It implies
 	// keeps_versions.
-	LegalHold     bool `protobuf:"varint,26,opt,name=legal_hold,json=legalHold,proto3" json:"legal_hold,omitempty"`
+	LegalHold bool `protobuf:"varint,26,opt,name=legal_hold,json=legalHold,proto3" json:"legal_hold,omitempty"`
+	// Time without a message after which the room is deleted, or 0. It remains
+	// when the room is deleted.
+	DeleteAfterMs int64 `protobuf:"varint,70,opt,name=delete_after_ms,json=deleteAfterMs,proto3" json:"delete_after_ms,omitempty"`
+	// The lifetime counts from this time, or from message_time_ms if that is
+	// later.
+	IdleSinceMs int64 `protobuf:"varint,71,opt,name=idle_since_ms,json=idleSinceMs,proto3" json:"idle_since_ms,omitempty"`
+	// Time in the room's entry in the list of lifetimes, or 0 without an entry.
+	ExpiryCheckMs int64 `protobuf:"varint,72,opt,name=expiry_check_ms,json=expiryCheckMs,proto3" json:"expiry_check_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1406,6 +1453,27 @@ func (x *Room) GetLegalHold() bool {
 	return false
 }
 
+func (x *Room) GetDeleteAfterMs() int64 {
+	if x != nil {
+		return x.DeleteAfterMs
+	}
+	return 0
+}
+
+func (x *Room) GetIdleSinceMs() int64 {
+	if x != nil {
+		return x.IdleSinceMs
+	}
+	return 0
+}
+
+func (x *Room) GetExpiryCheckMs() int64 {
+	if x != nil {
+		return x.ExpiryCheckMs
+	}
+	return 0
+}
+
 // ActiveRooms lists the rooms of an account that are not archived. Each room is
 // in one list, and a new room is added at the end.
 type ActiveRooms struct {
@@ -1526,8 +1594,12 @@ type RoomDetails struct {
 	ArchiveTimeMs int64 `protobuf:"varint,18,opt,name=archive_time_ms,json=archiveTimeMs,proto3" json:"archive_time_ms,omitempty"`
 	// Time in the operation ID of the newest AdminSetRecordKeeping.
 	RecordKeepingTimeMs int64 `protobuf:"varint,19,opt,name=record_keeping_time_ms,json=recordKeepingTimeMs,proto3" json:"record_keeping_time_ms,omitempty"`
-	unknownFields       protoimpl.UnknownFields
-	sizeCache           protoimpl.SizeCache
+	// Number of the room's Restriction records.
+	Restrictions uint32 `protobuf:"varint,70,opt,name=restrictions,proto3" json:"restrictions,omitempty"`
+	// Time in the operation ID of the newest EnsureRoom with delete_after_ms.
+	LifetimeTimeMs int64 `protobuf:"varint,71,opt,name=lifetime_time_ms,json=lifetimeTimeMs,proto3" json:"lifetime_time_ms,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *RoomDetails) Reset() {
@@ -1693,6 +1765,20 @@ func (x *RoomDetails) GetRecordKeepingTimeMs() int64 {
 	return 0
 }
 
+func (x *RoomDetails) GetRestrictions() uint32 {
+	if x != nil {
+		return x.Restrictions
+	}
+	return 0
+}
+
+func (x *RoomDetails) GetLifetimeTimeMs() int64 {
+	if x != nil {
+		return x.LifetimeTimeMs
+	}
+	return 0
+}
+
 // Member is the membership of an account in a room. The record remains when the
 // account leaves. Accounts that are invited or banned have such a record, too.
 // In a thread, the accounts that follow it count as its members.
@@ -1795,7 +1881,15 @@ type Member struct {
 	ArchivesWhenRead bool `protobuf:"varint,61,opt,name=archives_when_read,json=archivesWhenRead,proto3" json:"archives_when_read,omitempty"`
 	// Whether the account was a member when the rules gave the room an audience.
 	// Such members have seen each other.
-	Acquainted    bool `protobuf:"varint,62,opt,name=acquainted,proto3" json:"acquainted,omitempty"`
+	Acquainted bool `protobuf:"varint,62,opt,name=acquainted,proto3" json:"acquainted,omitempty"`
+	// Log position of the last change of a Restriction record of the account in
+	// the room, under which AccountEvent has its entry.
+	RestrictionIndex  uint64 `protobuf:"varint,70,opt,name=restriction_index,json=restrictionIndex,proto3" json:"restriction_index,omitempty"`
+	RestrictionNumber uint32 `protobuf:"varint,71,opt,name=restriction_number,json=restrictionNumber,proto3" json:"restriction_number,omitempty"`
+	// Times in the operation IDs of the newest commands that have imposed or
+	// lifted these restrictions; see operation_order.go.
+	MuteTimeMs    int64 `protobuf:"varint,72,opt,name=mute_time_ms,json=muteTimeMs,proto3" json:"mute_time_ms,omitempty"`
+	BanTimeMs     int64 `protobuf:"varint,73,opt,name=ban_time_ms,json=banTimeMs,proto3" json:"ban_time_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2108,6 +2202,34 @@ func (x *Member) GetAcquainted() bool {
 		return x.Acquainted
 	}
 	return false
+}
+
+func (x *Member) GetRestrictionIndex() uint64 {
+	if x != nil {
+		return x.RestrictionIndex
+	}
+	return 0
+}
+
+func (x *Member) GetRestrictionNumber() uint32 {
+	if x != nil {
+		return x.RestrictionNumber
+	}
+	return 0
+}
+
+func (x *Member) GetMuteTimeMs() int64 {
+	if x != nil {
+		return x.MuteTimeMs
+	}
+	return 0
+}
+
+func (x *Member) GetBanTimeMs() int64 {
+	if x != nil {
+		return x.BanTimeMs
+	}
+	return 0
 }
 
 // Message is a message in a room. Its key contains the room and the number of
@@ -2475,7 +2597,10 @@ type Version struct {
 	// Whether the application has made the change, perhaps as that account.
 	ByApplication bool `protobuf:"varint,4,opt,name=by_application,json=byApplication,proto3" json:"by_application,omitempty"`
 	// Whether the change was a deletion.
-	Deleted       bool `protobuf:"varint,5,opt,name=deleted,proto3" json:"deleted,omitempty"`
+	Deleted bool `protobuf:"varint,5,opt,name=deleted,proto3" json:"deleted,omitempty"`
+	// Log index of the change. 0 for an imported version, and below feature level
+	// 4.
+	ReplaceIndex  uint64 `protobuf:"varint,70,opt,name=replace_index,json=replaceIndex,proto3" json:"replace_index,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2543,6 +2668,13 @@ func (x *Version) GetDeleted() bool {
 		return x.Deleted
 	}
 	return false
+}
+
+func (x *Version) GetReplaceIndex() uint64 {
+	if x != nil {
+		return x.ReplaceIndex
+	}
+	return 0
 }
 
 // File describes an object in the bucket. Its key is the ID of the file.
@@ -3185,6 +3317,7 @@ type AccountEvent struct {
 	//	*AccountEvent_Archived
 	//	*AccountEvent_Restored
 	//	*AccountEvent_Saved
+	//	*AccountEvent_Restriction
 	Change isAccountEvent_Change `protobuf_oneof:"change"`
 	TimeMs int64                 `protobuf:"varint,7,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"`
 	// For an archived room, the log index at which the account has joined it.
@@ -3293,6 +3426,15 @@ func (x *AccountEvent) GetSaved() bool {
 	return false
 }
 
+func (x *AccountEvent) GetRestriction() uint64 {
+	if x != nil {
+		if x, ok := x.Change.(*AccountEvent_Restriction); ok {
+			return x.Restriction
+		}
+	}
+	return 0
+}
+
 func (x *AccountEvent) GetTimeMs() int64 {
 	if x != nil {
 		return x.TimeMs
@@ -3348,6 +3490,11 @@ type AccountEvent_Saved struct {
 	Saved bool `protobuf:"varint,9,opt,name=saved,proto3,oneof"`
 }
 
+type AccountEvent_Restriction struct {
+	// Room in which a restriction of the account has changed.
+	Restriction uint64 `protobuf:"varint,70,opt,name=restriction,proto3,oneof"`
+}
+
 func (*AccountEvent_Settings) isAccountEvent_Change() {}
 
 func (*AccountEvent_Account) isAccountEvent_Change() {}
@@ -3361,6 +3508,8 @@ func (*AccountEvent_Archived) isAccountEvent_Change() {}
 func (*AccountEvent_Restored) isAccountEvent_Change() {}
 
 func (*AccountEvent_Saved) isAccountEvent_Change() {}
+
+func (*AccountEvent_Restriction) isAccountEvent_Change() {}
 
 // Hidden is the event that an account hid messages. Its key contains the
 // account and the log position.
@@ -3442,8 +3591,11 @@ type Report struct {
 	// The sender and the requester of that message, if they were erased while the
 	// report was open. The resolution then removes their copies.
 	ErasedAccounts []uint64 `protobuf:"varint,11,rep,packed,name=erased_accounts,json=erasedAccounts,proto3" json:"erased_accounts,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// The names of the room, once it is deleted and has lost them.
+	RoomName        string `protobuf:"bytes,70,opt,name=room_name,json=roomName,proto3" json:"room_name,omitempty"`
+	RoomDisplayName string `protobuf:"bytes,71,opt,name=room_display_name,json=roomDisplayName,proto3" json:"room_display_name,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *Report) Reset() {
@@ -3551,6 +3703,20 @@ func (x *Report) GetErasedAccounts() []uint64 {
 		return x.ErasedAccounts
 	}
 	return nil
+}
+
+func (x *Report) GetRoomName() string {
+	if x != nil {
+		return x.RoomName
+	}
+	return ""
+}
+
+func (x *Report) GetRoomDisplayName() string {
+	if x != nil {
+		return x.RoomDisplayName
+	}
+	return ""
 }
 
 // Sinks contains all sinks. There is one such record, because the sinks are few
@@ -4349,9 +4515,11 @@ func (x *Snapshot) GetBackup() bool {
 
 // Copy is a message as it was at the time of the report.
 type Report_Copy struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Seq           uint64                 `protobuf:"varint,1,opt,name=seq,proto3" json:"seq,omitempty"`
-	Message       *Message               `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Seq     uint64                 `protobuf:"varint,1,opt,name=seq,proto3" json:"seq,omitempty"`
+	Message *Message               `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
+	// The earlier contents of the reported message, oldest first.
+	Versions      []*Message `protobuf:"bytes,70,rep,name=versions,proto3" json:"versions,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4396,6 +4564,13 @@ func (x *Report_Copy) GetSeq() uint64 {
 func (x *Report_Copy) GetMessage() *Message {
 	if x != nil {
 		return x.Message
+	}
+	return nil
+}
+
+func (x *Report_Copy) GetVersions() []*Message {
+	if x != nil {
+		return x.Versions
 	}
 	return nil
 }
@@ -4457,7 +4632,7 @@ var File_raftchat_fsm_v1_record_proto protoreflect.FileDescriptor
 
 const file_raftchat_fsm_v1_record_proto_rawDesc = "" +
 	"\n" +
-	"\x1craftchat/fsm/v1/record.proto\x12\x0fraftchat.fsm.v1\x1a\x1braftchat/fsm/v1/entry.proto\"\x9a\x04\n" +
+	"\x1craftchat/fsm/v1/record.proto\x12\x0fraftchat.fsm.v1\x1a\x1braftchat/fsm/v1/entry.proto\"\xc8\x04\n" +
 	"\x04Meta\x12\x16\n" +
 	"\x06format\x18\x01 \x01(\rR\x06format\x12\x14\n" +
 	"\x05level\x18\x02 \x01(\rR\x05level\x12\x1d\n" +
@@ -4478,11 +4653,12 @@ const file_raftchat_fsm_v1_record_proto_rawDesc = "" +
 	"\vquarantined\x18\x0e \x01(\x04R\vquarantined\x12)\n" +
 	"\x10quarantine_index\x18\x0f \x01(\x04R\x0fquarantineIndex\x12\x1b\n" +
 	"\thas_sinks\x18\x10 \x01(\bR\bhasSinks\x12\"\n" +
-	"\rreset_time_ms\x18\x11 \x01(\x03R\vresetTimeMs\"O\n" +
+	"\rreset_time_ms\x18\x11 \x01(\x03R\vresetTimeMs\x12,\n" +
+	"\x12restriction_end_ms\x18F \x01(\x03R\x10restrictionEndMs\"O\n" +
 	"\tStateHash\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x12\n" +
 	"\x04hash\x18\x02 \x01(\x06R\x04hash\x12\x18\n" +
-	"\achanges\x18\x03 \x01(\x04R\achanges\"\xa9\x05\n" +
+	"\achanges\x18\x03 \x01(\x04R\achanges\"\xbf\x05\n" +
 	"\aAccount\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12#\n" +
 	"\rpassword_hash\x18\x02 \x01(\tR\fpasswordHash\x12)\n" +
@@ -4503,14 +4679,15 @@ const file_raftchat_fsm_v1_record_proto_rawDesc = "" +
 	"\x11follows_by_others\x18\x10 \x01(\x04R\x0ffollowsByOthers\x12#\n" +
 	"\rskeleton_hash\x18\x11 \x01(\x06R\fskeletonHash\x12!\n" +
 	"\fhost_session\x18\x12 \x01(\x04R\vhostSession\x12\x19\n" +
-	"\bhost_bot\x18\x13 \x01(\bR\ahostBot\"\xb7\x01\n" +
+	"\bhost_bot\x18\x13 \x01(\bR\ahostBot\x12\x14\n" +
+	"\x05mutes\x18F \x01(\rR\x05mutes\"\xb7\x01\n" +
 	"\bSkeleton\x12\x14\n" +
 	"\x05names\x18\x01 \x01(\x04R\x05names\x12)\n" +
 	"\x0edelete_time_ms\x18\x02 \x01(\x03H\x00R\fdeleteTimeMs\x88\x01\x01\x12\x14\n" +
 	"\x05owner\x18\x03 \x01(\x04R\x05owner\x12\x14\n" +
 	"\x05payer\x18\x04 \x01(\x04R\x05payer\x12+\n" +
 	"\x11erasable_accounts\x18\x05 \x03(\x04R\x10erasableAccountsB\x11\n" +
-	"\x0f_delete_time_ms\"\xbb\x04\n" +
+	"\x0f_delete_time_ms\"\xfd\x04\n" +
 	"\aProfile\x12!\n" +
 	"\fdisplay_name\x18\x01 \x01(\tR\vdisplayName\x12\x1d\n" +
 	"\n" +
@@ -4532,7 +4709,10 @@ const file_raftchat_fsm_v1_record_proto_rawDesc = "" +
 	"storageKey\x12\x1f\n" +
 	"\vsaved_index\x18\x0f \x01(\x04R\n" +
 	"savedIndex\x12!\n" +
-	"\fsaved_number\x18\x10 \x01(\rR\vsavedNumber\"\xe8\x01\n" +
+	"\fsaved_number\x18\x10 \x01(\rR\vsavedNumber\x12 \n" +
+	"\fmute_time_ms\x18F \x01(\x03R\n" +
+	"muteTimeMs\x12\x1e\n" +
+	"\vban_time_ms\x18G \x01(\x03R\tbanTimeMs\"\xe8\x01\n" +
 	"\x05Usage\x12!\n" +
 	"\frecord_bytes\x18\x01 \x01(\x03R\vrecordBytes\x12\x10\n" +
 	"\x03day\x18\x02 \x01(\x03R\x03day\x12\x1b\n" +
@@ -4550,7 +4730,7 @@ const file_raftchat_fsm_v1_record_proto_rawDesc = "" +
 	"\x05label\x18\x04 \x01(\tR\x05label\x12\x1d\n" +
 	"\n" +
 	"push_token\x18\x05 \x01(\tR\tpushToken\x12\x16\n" +
-	"\x06device\x18\x06 \x01(\bR\x06device\"\xc0\x06\n" +
+	"\x06device\x18\x06 \x01(\bR\x06device\"\xb4\a\n" +
 	"\x04Room\x12-\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x19.raftchat.fsm.v1.RoomKindR\x04kind\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x18\n" +
@@ -4581,14 +4761,17 @@ const file_raftchat_fsm_v1_record_proto_rawDesc = "" +
 	"\x10archived_for_all\x18\x18 \x01(\bR\x0earchivedForAll\x12%\n" +
 	"\x0ekeeps_versions\x18\x19 \x01(\bR\rkeepsVersions\x12\x1d\n" +
 	"\n" +
-	"legal_hold\x18\x1a \x01(\bR\tlegalHold\"\xa7\x01\n" +
+	"legal_hold\x18\x1a \x01(\bR\tlegalHold\x12&\n" +
+	"\x0fdelete_after_ms\x18F \x01(\x03R\rdeleteAfterMs\x12\"\n" +
+	"\ridle_since_ms\x18G \x01(\x03R\vidleSinceMs\x12&\n" +
+	"\x0fexpiry_check_ms\x18H \x01(\x03R\rexpiryCheckMs\"\xa7\x01\n" +
 	"\vActiveRooms\x12\x14\n" +
 	"\x05usual\x18\x01 \x03(\x04R\x05usual\x12!\n" +
 	"\fby_strangers\x18\x02 \x03(\x04R\vbyStrangers\x12\x14\n" +
 	"\x05large\x18\x03 \x03(\x04R\x05large\x12\x1d\n" +
 	"\n" +
 	"usual_kept\x18\x04 \x01(\rR\tusualKept\x12*\n" +
-	"\x11by_strangers_kept\x18\x05 \x01(\rR\x0fbyStrangersKept\"\xc1\x05\n" +
+	"\x11by_strangers_kept\x18\x05 \x01(\rR\x0fbyStrangersKept\"\x8f\x06\n" +
 	"\vRoomDetails\x12!\n" +
 	"\fdisplay_name\x18\x01 \x01(\tR\vdisplayName\x12\x14\n" +
 	"\x05topic\x18\x02 \x01(\tR\x05topic\x12\x1d\n" +
@@ -4610,7 +4793,9 @@ const file_raftchat_fsm_v1_record_proto_rawDesc = "" +
 	"\x15remove_others_time_ms\x18\x10 \x01(\x03R\x12removeOthersTimeMs\x12&\n" +
 	"\x0fremoval_time_ms\x18\x11 \x01(\x03R\rremovalTimeMs\x12&\n" +
 	"\x0farchive_time_ms\x18\x12 \x01(\x03R\rarchiveTimeMs\x123\n" +
-	"\x16record_keeping_time_ms\x18\x13 \x01(\x03R\x13recordKeepingTimeMs\"\xa0\v\n" +
+	"\x16record_keeping_time_ms\x18\x13 \x01(\x03R\x13recordKeepingTimeMs\x12\"\n" +
+	"\frestrictions\x18F \x01(\rR\frestrictions\x12(\n" +
+	"\x10lifetime_time_ms\x18G \x01(\x03R\x0elifetimeTimeMs\"\xbe\f\n" +
 	"\x06Member\x12\x12\n" +
 	"\x04left\x18\x01 \x01(\bR\x04left\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\x04R\x05index\x12\x16\n" +
@@ -4662,7 +4847,12 @@ const file_raftchat_fsm_v1_record_proto_rawDesc = "" +
 	"\x12archives_when_read\x18= \x01(\bR\x10archivesWhenRead\x12\x1e\n" +
 	"\n" +
 	"acquainted\x18> \x01(\bR\n" +
-	"acquainted\"\xfa\t\n" +
+	"acquainted\x12+\n" +
+	"\x11restriction_index\x18F \x01(\x04R\x10restrictionIndex\x12-\n" +
+	"\x12restriction_number\x18G \x01(\rR\x11restrictionNumber\x12 \n" +
+	"\fmute_time_ms\x18H \x01(\x03R\n" +
+	"muteTimeMs\x12\x1e\n" +
+	"\vban_time_ms\x18I \x01(\x03R\tbanTimeMs\"\xfa\t\n" +
 	"\aMessage\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x16\n" +
 	"\x06number\x18\x02 \x01(\rR\x06number\x12\x17\n" +
@@ -4701,13 +4891,14 @@ const file_raftchat_fsm_v1_record_proto_rawDesc = "" +
 	"\fpaid_answers\x18! \x01(\rR\vpaidAnswers\x12\x1a\n" +
 	"\bversions\x18\" \x01(\rR\bversions\x12#\n" +
 	"\rversion_bytes\x18# \x01(\x03R\fversionBytes\x12*\n" +
-	"\x11keeps_read_marker\x18< \x01(\bR\x0fkeepsReadMarker\"\xbe\x01\n" +
+	"\x11keeps_read_marker\x18< \x01(\bR\x0fkeepsReadMarker\"\xe3\x01\n" +
 	"\aVersion\x122\n" +
 	"\acontent\x18\x01 \x01(\v2\x18.raftchat.fsm.v1.MessageR\acontent\x12&\n" +
 	"\x0freplace_time_ms\x18\x02 \x01(\x03R\rreplaceTimeMs\x12\x16\n" +
 	"\x06editor\x18\x03 \x01(\x04R\x06editor\x12%\n" +
 	"\x0eby_application\x18\x04 \x01(\bR\rbyApplication\x12\x18\n" +
-	"\adeleted\x18\x05 \x01(\bR\adeleted\"\x9c\x03\n" +
+	"\adeleted\x18\x05 \x01(\bR\adeleted\x12#\n" +
+	"\rreplace_index\x18F \x01(\x04R\freplaceIndex\"\x9c\x03\n" +
 	"\x04File\x123\n" +
 	"\x06status\x18\x01 \x01(\x0e2\x1b.raftchat.fsm.v1.FileStatusR\x06status\x12\x18\n" +
 	"\aaccount\x18\x02 \x01(\x04R\aaccount\x12\x12\n" +
@@ -4761,7 +4952,7 @@ const file_raftchat_fsm_v1_record_proto_rawDesc = "" +
 	"\x04room\x18\x03 \x01(\bH\x00R\x04room\x12\x1c\n" +
 	"\bimported\x18\x04 \x01(\bH\x00R\bimported\x12\x17\n" +
 	"\atime_ms\x18\x05 \x01(\x03R\x06timeMsB\b\n" +
-	"\x06change\"\x9a\x02\n" +
+	"\x06change\"\xbe\x02\n" +
 	"\fAccountEvent\x12\x1c\n" +
 	"\bsettings\x18\x01 \x01(\x04H\x00R\bsettings\x12\x1a\n" +
 	"\aaccount\x18\x02 \x01(\bH\x00R\aaccount\x12\x18\n" +
@@ -4771,7 +4962,8 @@ const file_raftchat_fsm_v1_record_proto_rawDesc = "" +
 	"membership\x12\x1c\n" +
 	"\barchived\x18\x05 \x01(\x04H\x00R\barchived\x12\x1c\n" +
 	"\brestored\x18\x06 \x01(\x04H\x00R\brestored\x12\x16\n" +
-	"\x05saved\x18\t \x01(\bH\x00R\x05saved\x12\x17\n" +
+	"\x05saved\x18\t \x01(\bH\x00R\x05saved\x12\"\n" +
+	"\vrestriction\x18F \x01(\x04H\x00R\vrestriction\x12\x17\n" +
 	"\atime_ms\x18\a \x01(\x03R\x06timeMs\x12\x1d\n" +
 	"\n" +
 	"join_index\x18\b \x01(\x04R\tjoinIndexB\b\n" +
@@ -4779,7 +4971,7 @@ const file_raftchat_fsm_v1_record_proto_rawDesc = "" +
 	"\x06Hidden\x12\x12\n" +
 	"\x04room\x18\x01 \x01(\x04R\x04room\x12\x12\n" +
 	"\x04seqs\x18\x02 \x03(\x04R\x04seqs\x12\x17\n" +
-	"\atime_ms\x18\x03 \x01(\x03R\x06timeMs\"\xad\x03\n" +
+	"\atime_ms\x18\x03 \x01(\x03R\x06timeMs\"\xad\x04\n" +
 	"\x06Report\x12\x17\n" +
 	"\atime_ms\x18\x01 \x01(\x03R\x06timeMs\x12\x1a\n" +
 	"\breporter\x18\x02 \x01(\x04R\breporter\x12\x16\n" +
@@ -4795,10 +4987,13 @@ const file_raftchat_fsm_v1_record_proto_rawDesc = "" +
 	"\vsender_name\x18\n" +
 	" \x01(\tR\n" +
 	"senderName\x12'\n" +
-	"\x0ferased_accounts\x18\v \x03(\x04R\x0eerasedAccounts\x1aL\n" +
+	"\x0ferased_accounts\x18\v \x03(\x04R\x0eerasedAccounts\x12\x1b\n" +
+	"\troom_name\x18F \x01(\tR\broomName\x12*\n" +
+	"\x11room_display_name\x18G \x01(\tR\x0froomDisplayName\x1a\x82\x01\n" +
 	"\x04Copy\x12\x10\n" +
 	"\x03seq\x18\x01 \x01(\x04R\x03seq\x122\n" +
-	"\amessage\x18\x02 \x01(\v2\x18.raftchat.fsm.v1.MessageR\amessage\"\x80\x01\n" +
+	"\amessage\x18\x02 \x01(\v2\x18.raftchat.fsm.v1.MessageR\amessage\x124\n" +
+	"\bversions\x18F \x03(\v2\x18.raftchat.fsm.v1.MessageR\bversions\"\x80\x01\n" +
 	"\x05Sinks\x12+\n" +
 	"\x05sinks\x18\x01 \x03(\v2\x15.raftchat.fsm.v1.SinkR\x05sinks\x12#\n" +
 	"\rtrimmed_index\x18\x02 \x01(\x04R\ftrimmedIndex\x12%\n" +
@@ -4874,7 +5069,7 @@ const file_raftchat_fsm_v1_record_proto_rawDesc = "" +
 	"\x17FILE_STATUS_ROOM_AVATAR\x10\x04\x12\x1e\n" +
 	"\x1aFILE_STATUS_ACCOUNT_AVATAR\x10\x05\x12\x18\n" +
 	"\x14FILE_STATUS_EVIDENCE\x10\x06\x12\x16\n" +
-	"\x12FILE_STATUS_QUEUED\x10\a*\xbe\x03\n" +
+	"\x12FILE_STATUS_QUEUED\x10\a*\xe7\x03\n" +
 	"\rSinkEventKind\x12\x1f\n" +
 	"\x1bSINK_EVENT_KIND_UNSPECIFIED\x10\x00\x12 \n" +
 	"\x1cSINK_EVENT_KIND_MESSAGE_SENT\x10\x01\x12#\n" +
@@ -4888,7 +5083,8 @@ const file_raftchat_fsm_v1_record_proto_rawDesc = "" +
 	"\x1fSINK_EVENT_KIND_MESSAGES_HIDDEN\x10\t\x12$\n" +
 	" SINK_EVENT_KIND_SETTINGS_CHANGED\x10\n" +
 	"\x12\"\n" +
-	"\x1eSINK_EVENT_KIND_BLOCKS_CHANGED\x10\vB-Z+example.com/chat/internal/state/fsmpb;fsmpbb\x06proto3"
+	"\x1eSINK_EVENT_KIND_BLOCKS_CHANGED\x10\v\x12'\n" +
+	"#SINK_EVENT_KIND_RESTRICTION_CHANGED\x10\rB-Z+example.com/chat/internal/state/fsmpb;fsmpbb\x06proto3"
 
 var (
 	file_raftchat_fsm_v1_record_proto_rawDescOnce sync.Once
@@ -4976,11 +5172,12 @@ var file_raftchat_fsm_v1_record_proto_depIdxs = []int32{
 	33, // 20: raftchat.fsm.v1.RemovedServers.servers:type_name -> raftchat.fsm.v1.RemovedServer
 	38, // 21: raftchat.fsm.v1.Snapshot.files:type_name -> raftchat.fsm.v1.Snapshot.File
 	14, // 22: raftchat.fsm.v1.Report.Copy.message:type_name -> raftchat.fsm.v1.Message
-	23, // [23:23] is the sub-list for method output_type
-	23, // [23:23] is the sub-list for method input_type
-	23, // [23:23] is the sub-list for extension type_name
-	23, // [23:23] is the sub-list for extension extendee
-	0,  // [0:23] is the sub-list for field type_name
+	14, // 23: raftchat.fsm.v1.Report.Copy.versions:type_name -> raftchat.fsm.v1.Message
+	24, // [24:24] is the sub-list for method output_type
+	24, // [24:24] is the sub-list for method input_type
+	24, // [24:24] is the sub-list for extension type_name
+	24, // [24:24] is the sub-list for extension extendee
+	0,  // [0:24] is the sub-list for field type_name
 }
 
 func init() { file_raftchat_fsm_v1_record_proto_init() }
@@ -5006,6 +5203,7 @@ func file_raftchat_fsm_v1_record_proto_init() {
 		(*AccountEvent_Archived)(nil),
 		(*AccountEvent_Restored)(nil),
 		(*AccountEvent_Saved)(nil),
+		(*AccountEvent_Restriction)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{

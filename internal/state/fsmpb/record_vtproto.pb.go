@@ -49,6 +49,13 @@ func (m *Account) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.Mutes != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.Mutes))
+		i--
+		dAtA[i] = 0x4
+		i--
+		dAtA[i] = 0xb0
+	}
 	if m.HostBot {
 		i--
 		if m.HostBot {
@@ -292,6 +299,27 @@ func (m *Room) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	if m.unknownFields != nil {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
+	}
+	if m.ExpiryCheckMs != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.ExpiryCheckMs))
+		i--
+		dAtA[i] = 0x4
+		i--
+		dAtA[i] = 0xc0
+	}
+	if m.IdleSinceMs != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.IdleSinceMs))
+		i--
+		dAtA[i] = 0x4
+		i--
+		dAtA[i] = 0xb8
+	}
+	if m.DeleteAfterMs != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.DeleteAfterMs))
+		i--
+		dAtA[i] = 0x4
+		i--
+		dAtA[i] = 0xb0
 	}
 	if m.LegalHold {
 		i--
@@ -582,6 +610,34 @@ func (m *Member) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	if m.unknownFields != nil {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
+	}
+	if m.BanTimeMs != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.BanTimeMs))
+		i--
+		dAtA[i] = 0x4
+		i--
+		dAtA[i] = 0xc8
+	}
+	if m.MuteTimeMs != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.MuteTimeMs))
+		i--
+		dAtA[i] = 0x4
+		i--
+		dAtA[i] = 0xc0
+	}
+	if m.RestrictionNumber != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.RestrictionNumber))
+		i--
+		dAtA[i] = 0x4
+		i--
+		dAtA[i] = 0xb8
+	}
+	if m.RestrictionIndex != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.RestrictionIndex))
+		i--
+		dAtA[i] = 0x4
+		i--
+		dAtA[i] = 0xb0
 	}
 	if m.Acquainted {
 		i--
@@ -1648,6 +1704,9 @@ func (m *Account) SizeVT() (n int) {
 	if m.HostBot {
 		n += 3
 	}
+	if m.Mutes != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.Mutes))
+	}
 	n += len(m.unknownFields)
 	return n
 }
@@ -1776,6 +1835,15 @@ func (m *Room) SizeVT() (n int) {
 	}
 	if m.LegalHold {
 		n += 3
+	}
+	if m.DeleteAfterMs != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.DeleteAfterMs))
+	}
+	if m.IdleSinceMs != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.IdleSinceMs))
+	}
+	if m.ExpiryCheckMs != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.ExpiryCheckMs))
 	}
 	n += len(m.unknownFields)
 	return n
@@ -1944,6 +2012,18 @@ func (m *Member) SizeVT() (n int) {
 	}
 	if m.Acquainted {
 		n += 3
+	}
+	if m.RestrictionIndex != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.RestrictionIndex))
+	}
+	if m.RestrictionNumber != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.RestrictionNumber))
+	}
+	if m.MuteTimeMs != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.MuteTimeMs))
+	}
+	if m.BanTimeMs != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.BanTimeMs))
 	}
 	n += len(m.unknownFields)
 	return n
@@ -2666,6 +2746,25 @@ func (m *Account) unmarshalVTDepth(dAtA []byte, dEpTh int) error {
 				}
 			}
 			m.HostBot = bool(v != 0)
+		case 70:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field Mutes", wireType)
+			}
+			m.Mutes = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.Mutes |= uint32(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
@@ -3562,6 +3661,63 @@ func (m *Room) unmarshalVTDepth(dAtA []byte, dEpTh int) error {
 				}
 			}
 			m.LegalHold = bool(v != 0)
+		case 70:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field DeleteAfterMs", wireType)
+			}
+			m.DeleteAfterMs = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.DeleteAfterMs |= int64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 71:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field IdleSinceMs", wireType)
+			}
+			m.IdleSinceMs = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.IdleSinceMs |= int64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 72:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field ExpiryCheckMs", wireType)
+			}
+			m.ExpiryCheckMs = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.ExpiryCheckMs |= int64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
@@ -4732,6 +4888,82 @@ func (m *Member) unmarshalVTDepth(dAtA []byte, dEpTh int) error {
 				}
 			}
 			m.Acquainted = bool(v != 0)
+		case 70:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field RestrictionIndex", wireType)
+			}
+			m.RestrictionIndex = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.RestrictionIndex |= uint64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 71:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field RestrictionNumber", wireType)
+			}
+			m.RestrictionNumber = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.RestrictionNumber |= uint32(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 72:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field MuteTimeMs", wireType)
+			}
+			m.MuteTimeMs = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.MuteTimeMs |= int64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 73:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field BanTimeMs", wireType)
+			}
+			m.BanTimeMs = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.BanTimeMs |= int64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])

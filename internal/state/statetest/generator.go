@@ -110,6 +110,9 @@ func (g *Generator) Next() (account, sessionID uint64, payload proto.Message) {
 	if g.IntN(15) == 0 {
 		return 0, 0, g.recordPayload()
 	}
+	if g.IntN(20) == 0 {
+		return 0, 0, g.moderationPayload()
+	}
 	if g.IntN(15) == 0 && len(g.sessions) > 0 {
 		return g.streamCommand()
 	}
@@ -400,7 +403,7 @@ func (g *Generator) payload(account uint64) proto.Message {
 	seq := func() uint64 { return min(g.Uint64N(g.messages[room]+2), 1+g.Uint64N(100)) }
 	text := fmt.Sprint(g.Uint32())
 
-	switch g.IntN(83) {
+	switch g.IntN(87) {
 	case 0:
 		return &fsmpb.RevokeSession{All: g.IntN(2) == 0, Session: g.Uint64N(2) * pick(g, g.sessions).id}
 	case 1:
@@ -516,6 +519,10 @@ func (g *Generator) payload(account uint64) proto.Message {
 		}
 	case 78, 79, 80:
 		return &fsmpb.ArchiveRoom{Room: room, Restore: g.IntN(3) == 0}
+	case 83, 84, 85:
+		return g.Restrict(room, g.userName())
+	case 86:
+		return &fsmpb.UpdateRoom{Room: room, Rules: &fsmpb.Rules{}, RulesMask: 1 << 7} // only the slow mode
 	default:
 		return &fsmpb.SendMessage{Target: &fsmpb.SendMessage_Room{Room: room}, Text: text}
 	}
@@ -549,6 +556,11 @@ func (g *Generator) learn(c *fsmpb.Command, r *fsmpb.Result) {
 			g.addAccount(r.Account)
 		}
 		if p := new(fsmpb.AdminUpdateAccount); proto.Unmarshal(c.Payload, p) == nil && p.EndSessions {
+			g.dropSessions(r.Account)
+		}
+	case fsmpb.Kind_KIND_ADMIN_RESTRICT:
+		p := new(fsmpb.AdminRestrict)
+		if proto.Unmarshal(c.Payload, p) == nil && r.Room == 0 && p.Restrict.Kind == fsmpb.RestrictionKind_RESTRICTION_KIND_BAN {
 			g.dropSessions(r.Account)
 		}
 	case fsmpb.Kind_KIND_CREATE_GUEST:
