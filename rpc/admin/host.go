@@ -6,6 +6,9 @@ import (
 	"crypto/sha256"
 	"io"
 	"iter"
+	"time"
+
+	"google.golang.org/protobuf/types/known/durationpb"
 
 	"example.com/chat/rpc/adminpb"
 	"example.com/chat/rpc/chatpb"
@@ -81,7 +84,8 @@ type Room struct {
 	ClearDisplayName, ClearTopic, ClearAvatarURI, ClearData bool
 
 	// Rules replaces all rules. Here, the default of [client.Rules.Invite] is
-	// RoleNobody, so that only the application adds members.
+	// RoleNobody, so that only the application adds members. To change only
+	// some rules, use [Client.ChangeRules].
 	Rules *client.Rules
 
 	// KeepVersions makes the room keep what edits and deletions replace, for
@@ -114,6 +118,21 @@ type Room struct {
 	// The result of EnsureRoom and RoomByKey has [client.Room.Archived] until
 	// then. A room with more than 100 members cannot be archived.
 	Archived *bool
+
+	// DeleteAfter gives the room a lifetime, such as that of a match: the
+	// cluster deletes the room when it and its threads have had no message for
+	// this time, counted from this call at the earliest. It is at least a
+	// minute, and [client.KeepForever] removes a lifetime.
+	//
+	// A legal hold defers the deletion, sinks still receive all messages, and
+	// reports keep their copies. After 30 more days, the cluster forgets who
+	// was a member. A subscription that resumes from before the deletion then
+	// misses that event.
+	DeleteAfter time.Duration
+
+	// MustExist makes EnsureRoom fail with [client.ErrNoSuchRoom] instead of
+	// creating the room. Set it to archive a room that may have been deleted.
+	MustExist bool
 }
 
 // EnsureRoom creates the private room with a key, or updates it and its members,
@@ -153,8 +172,49 @@ func (c *Client) EnsureRoom(ctx context.Context, r Room) (client.Room, error) {
 		Unread:       r.Unread,
 		KeepVersions: r.KeepVersions,
 		Archived:     r.Archived,
+		DeleteAfter:  toLifetime(r.DeleteAfter),
+		MustExist:    r.MustExist,
 	})
 	return client.RoomFromProto(resp.GetRoom()), describe("ensure room", err)
+}
+
+func toLifetime(d time.Duration) *durationpb.Duration {
+	switch d {
+	case 0:
+		return nil
+	case client.KeepForever:
+		return durationpb.New(0)
+	default:
+		return durationpb.New(d)
+	}
+}
+
+// ChangeRules changes some rules of the room with a key, and returns the
+// changed room. It calls change once with the current rules. The rules that
+// change leaves alone keep their values, even if a moderator or another call
+// changes them meanwhile.
+//
+//	_, err := app.ChangeRules(ctx, "world", func(r *client.Rules) {
+//		r.Retention = 24 * time.Hour
+//	})
+//
+// Errors: [client.ErrNoSuchRoom].
+func (c *Client) ChangeRules(ctx context.Context, key string, change func(*client.Rules)) (client.Room, error) {
+	room, err := c.RoomByKey(ctx, key)
+	if err != nil {
+		return client.Room{}, err
+	}
+
+	rules := room.Rules
+	change(&rules)
+	mask := changedFields(room.Rules.Proto(), rules.Proto())
+	if mask == nil {
+		return room, nil
+	}
+
+	req := &adminpb.EnsureRoomRequest{Key: key, Rules: rules.Proto(), RulesMask: mask, MustExist: true}
+	resp, err := c.host.EnsureRoom(ctx, req)
+	return client.RoomFromProto(resp.GetRoom()), describe("change rules", err)
 }
 
 // optional returns nil for an empty text, unless it is meant to be empty.

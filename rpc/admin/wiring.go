@@ -4,6 +4,9 @@ import (
 	"context"
 	"iter"
 
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/types/known/fieldmaskpb"
+
 	"example.com/chat/rpc/chatpb"
 	"example.com/chat/rpc/client"
 	"example.com/chat/rpc/internal/wiring"
@@ -26,3 +29,5 @@ var listMessages = wiring.ListMessages.(func(
 ) iter.Seq2[client.Message, error])
 
 var bindClientLogin = wiring.BindLogin.(func(*client.Client, context.Context) context.Context)
+
+var changedFields = wiring.ChangedFields.(func(before, after proto.Message) *fieldmaskpb.FieldMask)

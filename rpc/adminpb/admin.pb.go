@@ -127,7 +127,7 @@ type ManagedReport struct {
 	// When the user has reported the message.
 	CreateTime *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=create_time,json=createTime,proto3" json:"create_time,omitempty"`
 	// The room of the message or, for a message in a thread, the room of the
-	// thread.
+	// thread. A deleted room has delete_time, and keeps its names here.
 	Room *chatpb.Room `protobuf:"bytes,3,opt,name=room,proto3" json:"room,omitempty"`
 	// Whether the reported message is deleted or has expired by now.
 	MessageDeleted bool `protobuf:"varint,4,opt,name=message_deleted,json=messageDeleted,proto3" json:"message_deleted,omitempty"`
@@ -1584,6 +1584,292 @@ func (*SetRoleResponse) Descriptor() ([]byte, []int) {
 	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{23}
 }
 
+// RestrictRequest needs exactly one of room_id and everywhere. Its other fields
+// are those of raftchat.v1.RestrictRequest.
+type RestrictRequest struct {
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	OperationId string                 `protobuf:"bytes,1,opt,name=operation_id,json=operationId,proto3" json:"operation_id,omitempty"`
+	RoomId      string                 `protobuf:"bytes,2,opt,name=room_id,json=roomId,proto3" json:"room_id,omitempty"`
+	// The name of the user.
+	User string `protobuf:"bytes,3,opt,name=user,proto3" json:"user,omitempty"`
+	// MUTE or BAN, also with lift.
+	Kind chatpb.RestrictionKind `protobuf:"varint,4,opt,name=kind,proto3,enum=raftchat.v1.RestrictionKind" json:"kind,omitempty"`
+	// If it is not set or 0, the restriction lasts until it is lifted.
+	Duration *durationpb.Duration `protobuf:"bytes,5,opt,name=duration,proto3" json:"duration,omitempty"`
+	// Plain text that the user sees, at most 1,024 bytes. It may be empty.
+	Reason string `protobuf:"bytes,6,opt,name=reason,proto3" json:"reason,omitempty"`
+	// Lift the restriction of this kind in this place, if there is one.
+	Lift bool `protobuf:"varint,7,opt,name=lift,proto3" json:"lift,omitempty"`
+	// Restrict the account instead of one membership.
+	Everywhere    bool `protobuf:"varint,8,opt,name=everywhere,proto3" json:"everywhere,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RestrictRequest) Reset() {
+	*x = RestrictRequest{}
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[24]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RestrictRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RestrictRequest) ProtoMessage() {}
+
+func (x *RestrictRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[24]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RestrictRequest.ProtoReflect.Descriptor instead.
+func (*RestrictRequest) Descriptor() ([]byte, []int) {
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{24}
+}
+
+func (x *RestrictRequest) GetOperationId() string {
+	if x != nil {
+		return x.OperationId
+	}
+	return ""
+}
+
+func (x *RestrictRequest) GetRoomId() string {
+	if x != nil {
+		return x.RoomId
+	}
+	return ""
+}
+
+func (x *RestrictRequest) GetUser() string {
+	if x != nil {
+		return x.User
+	}
+	return ""
+}
+
+func (x *RestrictRequest) GetKind() chatpb.RestrictionKind {
+	if x != nil {
+		return x.Kind
+	}
+	return chatpb.RestrictionKind(0)
+}
+
+func (x *RestrictRequest) GetDuration() *durationpb.Duration {
+	if x != nil {
+		return x.Duration
+	}
+	return nil
+}
+
+func (x *RestrictRequest) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *RestrictRequest) GetLift() bool {
+	if x != nil {
+		return x.Lift
+	}
+	return false
+}
+
+func (x *RestrictRequest) GetEverywhere() bool {
+	if x != nil {
+		return x.Everywhere
+	}
+	return false
+}
+
+type RestrictResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The user's restriction of this kind after the call. Not set if there is
+	// none.
+	Restriction   *chatpb.Restriction `protobuf:"bytes,1,opt,name=restriction,proto3" json:"restriction,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RestrictResponse) Reset() {
+	*x = RestrictResponse{}
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[25]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RestrictResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RestrictResponse) ProtoMessage() {}
+
+func (x *RestrictResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[25]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RestrictResponse.ProtoReflect.Descriptor instead.
+func (*RestrictResponse) Descriptor() ([]byte, []int) {
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{25}
+}
+
+func (x *RestrictResponse) GetRestriction() *chatpb.Restriction {
+	if x != nil {
+		return x.Restriction
+	}
+	return nil
+}
+
+type ListRestrictionsRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// List only the restrictions in this room.
+	RoomId    string `protobuf:"bytes,1,opt,name=room_id,json=roomId,proto3" json:"room_id,omitempty"`
+	PageSize  int32  `protobuf:"varint,2,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
+	PageToken string `protobuf:"bytes,3,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
+	// List only the restrictions of this user.
+	User          string `protobuf:"bytes,4,opt,name=user,proto3" json:"user,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListRestrictionsRequest) Reset() {
+	*x = ListRestrictionsRequest{}
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[26]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListRestrictionsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListRestrictionsRequest) ProtoMessage() {}
+
+func (x *ListRestrictionsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[26]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListRestrictionsRequest.ProtoReflect.Descriptor instead.
+func (*ListRestrictionsRequest) Descriptor() ([]byte, []int) {
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{26}
+}
+
+func (x *ListRestrictionsRequest) GetRoomId() string {
+	if x != nil {
+		return x.RoomId
+	}
+	return ""
+}
+
+func (x *ListRestrictionsRequest) GetPageSize() int32 {
+	if x != nil {
+		return x.PageSize
+	}
+	return 0
+}
+
+func (x *ListRestrictionsRequest) GetPageToken() string {
+	if x != nil {
+		return x.PageToken
+	}
+	return ""
+}
+
+func (x *ListRestrictionsRequest) GetUser() string {
+	if x != nil {
+		return x.User
+	}
+	return ""
+}
+
+type ListRestrictionsResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// In the order that the method describes.
+	Restrictions  []*chatpb.Restriction `protobuf:"bytes,1,rep,name=restrictions,proto3" json:"restrictions,omitempty"`
+	NextPageToken string                `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
+	// The rooms of these restrictions, without the fields that depend on a user.
+	Rooms         []*chatpb.Room `protobuf:"bytes,3,rep,name=rooms,proto3" json:"rooms,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListRestrictionsResponse) Reset() {
+	*x = ListRestrictionsResponse{}
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[27]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListRestrictionsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListRestrictionsResponse) ProtoMessage() {}
+
+func (x *ListRestrictionsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[27]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListRestrictionsResponse.ProtoReflect.Descriptor instead.
+func (*ListRestrictionsResponse) Descriptor() ([]byte, []int) {
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{27}
+}
+
+func (x *ListRestrictionsResponse) GetRestrictions() []*chatpb.Restriction {
+	if x != nil {
+		return x.Restrictions
+	}
+	return nil
+}
+
+func (x *ListRestrictionsResponse) GetNextPageToken() string {
+	if x != nil {
+		return x.NextPageToken
+	}
+	return ""
+}
+
+func (x *ListRestrictionsResponse) GetRooms() []*chatpb.Room {
+	if x != nil {
+		return x.Rooms
+	}
+	return nil
+}
+
 // SetRecordKeepingRequest changes only the fields that are set.
 type SetRecordKeepingRequest struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
@@ -1601,7 +1887,7 @@ type SetRecordKeepingRequest struct {
 
 func (x *SetRecordKeepingRequest) Reset() {
 	*x = SetRecordKeepingRequest{}
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[24]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1613,7 +1899,7 @@ func (x *SetRecordKeepingRequest) String() string {
 func (*SetRecordKeepingRequest) ProtoMessage() {}
 
 func (x *SetRecordKeepingRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[24]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1626,7 +1912,7 @@ func (x *SetRecordKeepingRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRecordKeepingRequest.ProtoReflect.Descriptor instead.
 func (*SetRecordKeepingRequest) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{24}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *SetRecordKeepingRequest) GetOperationId() string {
@@ -1674,7 +1960,7 @@ type SetRecordKeepingResponse struct {
 
 func (x *SetRecordKeepingResponse) Reset() {
 	*x = SetRecordKeepingResponse{}
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[25]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1686,7 +1972,7 @@ func (x *SetRecordKeepingResponse) String() string {
 func (*SetRecordKeepingResponse) ProtoMessage() {}
 
 func (x *SetRecordKeepingResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[25]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1699,7 +1985,7 @@ func (x *SetRecordKeepingResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRecordKeepingResponse.ProtoReflect.Descriptor instead.
 func (*SetRecordKeepingResponse) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{25}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *SetRecordKeepingResponse) GetRoom() *chatpb.Room {
@@ -1721,7 +2007,7 @@ type DeleteRoomRequest struct {
 
 func (x *DeleteRoomRequest) Reset() {
 	*x = DeleteRoomRequest{}
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[26]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1733,7 +2019,7 @@ func (x *DeleteRoomRequest) String() string {
 func (*DeleteRoomRequest) ProtoMessage() {}
 
 func (x *DeleteRoomRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[26]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1746,7 +2032,7 @@ func (x *DeleteRoomRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteRoomRequest.ProtoReflect.Descriptor instead.
 func (*DeleteRoomRequest) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{26}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *DeleteRoomRequest) GetOperationId() string {
@@ -1778,7 +2064,7 @@ type DeleteRoomResponse struct {
 
 func (x *DeleteRoomResponse) Reset() {
 	*x = DeleteRoomResponse{}
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[27]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1790,7 +2076,7 @@ func (x *DeleteRoomResponse) String() string {
 func (*DeleteRoomResponse) ProtoMessage() {}
 
 func (x *DeleteRoomResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[27]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1803,7 +2089,7 @@ func (x *DeleteRoomResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteRoomResponse.ProtoReflect.Descriptor instead.
 func (*DeleteRoomResponse) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{27}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{31}
 }
 
 // RoomSample counts rooms, and names the first ones.
@@ -1818,7 +2104,7 @@ type RoomSample struct {
 
 func (x *RoomSample) Reset() {
 	*x = RoomSample{}
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[28]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1830,7 +2116,7 @@ func (x *RoomSample) String() string {
 func (*RoomSample) ProtoMessage() {}
 
 func (x *RoomSample) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[28]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1843,7 +2129,7 @@ func (x *RoomSample) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoomSample.ProtoReflect.Descriptor instead.
 func (*RoomSample) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{28}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *RoomSample) GetCount() uint32 {
@@ -1876,7 +2162,7 @@ type PreviewChangeRequest struct {
 
 func (x *PreviewChangeRequest) Reset() {
 	*x = PreviewChangeRequest{}
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[29]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1888,7 +2174,7 @@ func (x *PreviewChangeRequest) String() string {
 func (*PreviewChangeRequest) ProtoMessage() {}
 
 func (x *PreviewChangeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[29]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1901,7 +2187,7 @@ func (x *PreviewChangeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PreviewChangeRequest.ProtoReflect.Descriptor instead.
 func (*PreviewChangeRequest) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{29}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *PreviewChangeRequest) GetChange() isPreviewChangeRequest_Change {
@@ -1974,7 +2260,7 @@ type PreviewChangeResponse struct {
 
 func (x *PreviewChangeResponse) Reset() {
 	*x = PreviewChangeResponse{}
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[30]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1986,7 +2272,7 @@ func (x *PreviewChangeResponse) String() string {
 func (*PreviewChangeResponse) ProtoMessage() {}
 
 func (x *PreviewChangeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[30]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1999,7 +2285,7 @@ func (x *PreviewChangeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PreviewChangeResponse.ProtoReflect.Descriptor instead.
 func (*PreviewChangeResponse) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{30}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *PreviewChangeResponse) GetExpected() *chatpb.Expectation {
@@ -2033,13 +2319,17 @@ type DeleteMessagesRequest struct {
 	// DeleteAccountRequest.erase would have done: in all rooms, and in resolved
 	// reports. The message that identifies the sender may already be deleted.
 	EraseDeletedSenders bool `protobuf:"varint,4,opt,name=erase_deleted_senders,json=eraseDeletedSenders,proto3" json:"erase_deleted_senders,omitempty"`
-	unknownFields       protoimpl.UnknownFields
-	sizeCache           protoimpl.SizeCache
+	// Instead of seqs: the name of the user whose recent messages are deleted.
+	User string `protobuf:"bytes,70,opt,name=user,proto3" json:"user,omitempty"`
+	// With user: the age of the oldest message that is deleted. Required.
+	MaxAge        *durationpb.Duration `protobuf:"bytes,71,opt,name=max_age,json=maxAge,proto3" json:"max_age,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *DeleteMessagesRequest) Reset() {
 	*x = DeleteMessagesRequest{}
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[31]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2051,7 +2341,7 @@ func (x *DeleteMessagesRequest) String() string {
 func (*DeleteMessagesRequest) ProtoMessage() {}
 
 func (x *DeleteMessagesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[31]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2064,7 +2354,7 @@ func (x *DeleteMessagesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteMessagesRequest.ProtoReflect.Descriptor instead.
 func (*DeleteMessagesRequest) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{31}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *DeleteMessagesRequest) GetOperationId() string {
@@ -2095,15 +2385,31 @@ func (x *DeleteMessagesRequest) GetEraseDeletedSenders() bool {
 	return false
 }
 
+func (x *DeleteMessagesRequest) GetUser() string {
+	if x != nil {
+		return x.User
+	}
+	return ""
+}
+
+func (x *DeleteMessagesRequest) GetMaxAge() *durationpb.Duration {
+	if x != nil {
+		return x.MaxAge
+	}
+	return nil
+}
+
 type DeleteMessagesResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// With user: the number of messages that this attempt has deleted.
+	Deleted       uint32 `protobuf:"varint,70,opt,name=deleted,proto3" json:"deleted,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *DeleteMessagesResponse) Reset() {
 	*x = DeleteMessagesResponse{}
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[32]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2115,7 +2421,7 @@ func (x *DeleteMessagesResponse) String() string {
 func (*DeleteMessagesResponse) ProtoMessage() {}
 
 func (x *DeleteMessagesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[32]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2128,7 +2434,14 @@ func (x *DeleteMessagesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteMessagesResponse.ProtoReflect.Descriptor instead.
 func (*DeleteMessagesResponse) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{32}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{36}
+}
+
+func (x *DeleteMessagesResponse) GetDeleted() uint32 {
+	if x != nil {
+		return x.Deleted
+	}
+	return 0
 }
 
 type ListReportsRequest struct {
@@ -2143,7 +2456,7 @@ type ListReportsRequest struct {
 
 func (x *ListReportsRequest) Reset() {
 	*x = ListReportsRequest{}
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[33]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2155,7 +2468,7 @@ func (x *ListReportsRequest) String() string {
 func (*ListReportsRequest) ProtoMessage() {}
 
 func (x *ListReportsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[33]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2168,7 +2481,7 @@ func (x *ListReportsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListReportsRequest.ProtoReflect.Descriptor instead.
 func (*ListReportsRequest) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{33}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *ListReportsRequest) GetPageSize() int32 {
@@ -2203,7 +2516,7 @@ type ListReportsResponse struct {
 
 func (x *ListReportsResponse) Reset() {
 	*x = ListReportsResponse{}
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[34]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2215,7 +2528,7 @@ func (x *ListReportsResponse) String() string {
 func (*ListReportsResponse) ProtoMessage() {}
 
 func (x *ListReportsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[34]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2228,7 +2541,7 @@ func (x *ListReportsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListReportsResponse.ProtoReflect.Descriptor instead.
 func (*ListReportsResponse) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{34}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *ListReportsResponse) GetReports() []*ManagedReport {
@@ -2261,7 +2574,7 @@ type ResolveReportRequest struct {
 
 func (x *ResolveReportRequest) Reset() {
 	*x = ResolveReportRequest{}
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[35]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2273,7 +2586,7 @@ func (x *ResolveReportRequest) String() string {
 func (*ResolveReportRequest) ProtoMessage() {}
 
 func (x *ResolveReportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[35]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2286,7 +2599,7 @@ func (x *ResolveReportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResolveReportRequest.ProtoReflect.Descriptor instead.
 func (*ResolveReportRequest) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{35}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *ResolveReportRequest) GetOperationId() string {
@@ -2325,7 +2638,7 @@ type ResolveReportResponse struct {
 
 func (x *ResolveReportResponse) Reset() {
 	*x = ResolveReportResponse{}
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[36]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2337,7 +2650,7 @@ func (x *ResolveReportResponse) String() string {
 func (*ResolveReportResponse) ProtoMessage() {}
 
 func (x *ResolveReportResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[36]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2350,7 +2663,7 @@ func (x *ResolveReportResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResolveReportResponse.ProtoReflect.Descriptor instead.
 func (*ResolveReportResponse) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{36}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{40}
 }
 
 type GetSettingsRequest struct {
@@ -2361,7 +2674,7 @@ type GetSettingsRequest struct {
 
 func (x *GetSettingsRequest) Reset() {
 	*x = GetSettingsRequest{}
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[37]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2373,7 +2686,7 @@ func (x *GetSettingsRequest) String() string {
 func (*GetSettingsRequest) ProtoMessage() {}
 
 func (x *GetSettingsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[37]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2386,7 +2699,7 @@ func (x *GetSettingsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetSettingsRequest.ProtoReflect.Descriptor instead.
 func (*GetSettingsRequest) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{37}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{41}
 }
 
 type GetSettingsResponse struct {
@@ -2404,7 +2717,7 @@ type GetSettingsResponse struct {
 
 func (x *GetSettingsResponse) Reset() {
 	*x = GetSettingsResponse{}
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[38]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2416,7 +2729,7 @@ func (x *GetSettingsResponse) String() string {
 func (*GetSettingsResponse) ProtoMessage() {}
 
 func (x *GetSettingsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[38]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2429,7 +2742,7 @@ func (x *GetSettingsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetSettingsResponse.ProtoReflect.Descriptor instead.
 func (*GetSettingsResponse) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{38}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *GetSettingsResponse) GetSettings() *chatpb.Settings {
@@ -2493,7 +2806,7 @@ type UpdateSettingsRequest struct {
 
 func (x *UpdateSettingsRequest) Reset() {
 	*x = UpdateSettingsRequest{}
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[39]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2505,7 +2818,7 @@ func (x *UpdateSettingsRequest) String() string {
 func (*UpdateSettingsRequest) ProtoMessage() {}
 
 func (x *UpdateSettingsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[39]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2518,7 +2831,7 @@ func (x *UpdateSettingsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateSettingsRequest.ProtoReflect.Descriptor instead.
 func (*UpdateSettingsRequest) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{39}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *UpdateSettingsRequest) GetOperationId() string {
@@ -2624,7 +2937,7 @@ type UpdateSettingsResponse struct {
 
 func (x *UpdateSettingsResponse) Reset() {
 	*x = UpdateSettingsResponse{}
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[40]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2636,7 +2949,7 @@ func (x *UpdateSettingsResponse) String() string {
 func (*UpdateSettingsResponse) ProtoMessage() {}
 
 func (x *UpdateSettingsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[40]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2649,7 +2962,7 @@ func (x *UpdateSettingsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateSettingsResponse.ProtoReflect.Descriptor instead.
 func (*UpdateSettingsResponse) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{40}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *UpdateSettingsResponse) GetSettings() *chatpb.Settings {
@@ -2674,7 +2987,7 @@ type ListSinksRequest struct {
 
 func (x *ListSinksRequest) Reset() {
 	*x = ListSinksRequest{}
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[41]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2686,7 +2999,7 @@ func (x *ListSinksRequest) String() string {
 func (*ListSinksRequest) ProtoMessage() {}
 
 func (x *ListSinksRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[41]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2699,7 +3012,7 @@ func (x *ListSinksRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSinksRequest.ProtoReflect.Descriptor instead.
 func (*ListSinksRequest) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{41}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{45}
 }
 
 type ListSinksResponse struct {
@@ -2712,7 +3025,7 @@ type ListSinksResponse struct {
 
 func (x *ListSinksResponse) Reset() {
 	*x = ListSinksResponse{}
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[42]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2724,7 +3037,7 @@ func (x *ListSinksResponse) String() string {
 func (*ListSinksResponse) ProtoMessage() {}
 
 func (x *ListSinksResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[42]
+	mi := &file_raftchat_admin_v1_admin_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2737,7 +3050,7 @@ func (x *ListSinksResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSinksResponse.ProtoReflect.Descriptor instead.
 func (*ListSinksResponse) Descriptor() ([]byte, []int) {
-	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{42}
+	return file_raftchat_admin_v1_admin_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *ListSinksResponse) GetSinks() []*Sink {
@@ -2869,7 +3182,30 @@ const file_raftchat_admin_v1_admin_proto_rawDesc = "" +
 	"\x04role\x18\x04 \x01(\x0e2\x17.raftchat.v1.MemberRoleR\x04role\x12\x17\n" +
 	"\aend_ban\x18\x05 \x01(\bR\x06endBan\x124\n" +
 	"\bexpected\x18< \x01(\v2\x18.raftchat.v1.ExpectationR\bexpected\"\x11\n" +
-	"\x0fSetRoleResponse\"\xfa\x01\n" +
+	"\x0fSetRoleResponse\"\x96\x02\n" +
+	"\x0fRestrictRequest\x12!\n" +
+	"\foperation_id\x18\x01 \x01(\tR\voperationId\x12\x17\n" +
+	"\aroom_id\x18\x02 \x01(\tR\x06roomId\x12\x12\n" +
+	"\x04user\x18\x03 \x01(\tR\x04user\x120\n" +
+	"\x04kind\x18\x04 \x01(\x0e2\x1c.raftchat.v1.RestrictionKindR\x04kind\x125\n" +
+	"\bduration\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\bduration\x12\x16\n" +
+	"\x06reason\x18\x06 \x01(\tR\x06reason\x12\x12\n" +
+	"\x04lift\x18\a \x01(\bR\x04lift\x12\x1e\n" +
+	"\n" +
+	"everywhere\x18\b \x01(\bR\n" +
+	"everywhere\"N\n" +
+	"\x10RestrictResponse\x12:\n" +
+	"\vrestriction\x18\x01 \x01(\v2\x18.raftchat.v1.RestrictionR\vrestriction\"\x82\x01\n" +
+	"\x17ListRestrictionsRequest\x12\x17\n" +
+	"\aroom_id\x18\x01 \x01(\tR\x06roomId\x12\x1b\n" +
+	"\tpage_size\x18\x02 \x01(\x05R\bpageSize\x12\x1d\n" +
+	"\n" +
+	"page_token\x18\x03 \x01(\tR\tpageToken\x12\x12\n" +
+	"\x04user\x18\x04 \x01(\tR\x04user\"\xa9\x01\n" +
+	"\x18ListRestrictionsResponse\x12<\n" +
+	"\frestrictions\x18\x01 \x03(\v2\x18.raftchat.v1.RestrictionR\frestrictions\x12&\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x12'\n" +
+	"\x05rooms\x18\x03 \x03(\v2\x11.raftchat.v1.RoomR\x05rooms\"\xfa\x01\n" +
 	"\x17SetRecordKeepingRequest\x12!\n" +
 	"\foperation_id\x18\x01 \x01(\tR\voperationId\x12\x17\n" +
 	"\aroom_id\x18\x02 \x01(\tR\x06roomId\x12(\n" +
@@ -2899,13 +3235,16 @@ const file_raftchat_admin_v1_admin_proto_rawDesc = "" +
 	"\x15PreviewChangeResponse\x124\n" +
 	"\bexpected\x18\x01 \x01(\v2\x18.raftchat.v1.ExpectationR\bexpected\x12#\n" +
 	"\rinvited_users\x18\x02 \x03(\tR\finvitedUsers\x12%\n" +
-	"\x04room\x18\x03 \x01(\v2\x11.raftchat.v1.RoomR\x04room\"\x9b\x01\n" +
+	"\x04room\x18\x03 \x01(\v2\x11.raftchat.v1.RoomR\x04room\"\xe3\x01\n" +
 	"\x15DeleteMessagesRequest\x12!\n" +
 	"\foperation_id\x18\x01 \x01(\tR\voperationId\x12\x17\n" +
 	"\aroom_id\x18\x02 \x01(\tR\x06roomId\x12\x12\n" +
 	"\x04seqs\x18\x03 \x03(\x04R\x04seqs\x122\n" +
-	"\x15erase_deleted_senders\x18\x04 \x01(\bR\x13eraseDeletedSenders\"\x18\n" +
-	"\x16DeleteMessagesResponse\"l\n" +
+	"\x15erase_deleted_senders\x18\x04 \x01(\bR\x13eraseDeletedSenders\x12\x12\n" +
+	"\x04user\x18F \x01(\tR\x04user\x122\n" +
+	"\amax_age\x18G \x01(\v2\x19.google.protobuf.DurationR\x06maxAge\"2\n" +
+	"\x16DeleteMessagesResponse\x12\x18\n" +
+	"\adeleted\x18F \x01(\rR\adeleted\"l\n" +
 	"\x12ListReportsRequest\x12\x1b\n" +
 	"\tpage_size\x18\x01 \x01(\x05R\bpageSize\x12\x1d\n" +
 	"\n" +
@@ -2956,7 +3295,7 @@ const file_raftchat_admin_v1_admin_proto_rawDesc = "" +
 	"\rbackup_window\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\fbackupWindow\"\x12\n" +
 	"\x10ListSinksRequest\"B\n" +
 	"\x11ListSinksResponse\x12-\n" +
-	"\x05sinks\x18\x01 \x03(\v2\x17.raftchat.admin.v1.SinkR\x05sinks2\xe0\x0f\n" +
+	"\x05sinks\x18\x01 \x03(\v2\x17.raftchat.admin.v1.SinkR\x05sinks2\xb0\x11\n" +
 	"\fAdminService\x12f\n" +
 	"\fListAccounts\x12&.raftchat.admin.v1.ListAccountsRequest\x1a'.raftchat.admin.v1.ListAccountsResponse\"\x05\x88\xe1\xfd\x06\x01\x12{\n" +
 	"\x13ListLargestAccounts\x12-.raftchat.admin.v1.ListLargestAccountsRequest\x1a..raftchat.admin.v1.ListLargestAccountsResponse\"\x05\x88\xe1\xfd\x06\x01\x12i\n" +
@@ -2969,7 +3308,9 @@ const file_raftchat_admin_v1_admin_proto_rawDesc = "" +
 	"\tListRooms\x12#.raftchat.admin.v1.ListRoomsRequest\x1a$.raftchat.admin.v1.ListRoomsResponse\"\x05\x88\xe1\xfd\x06\x01\x12c\n" +
 	"\vListMembers\x12%.raftchat.admin.v1.ListMembersRequest\x1a&.raftchat.admin.v1.ListMembersResponse\"\x05\x88\xe1\xfd\x06\x01\x12\\\n" +
 	"\aSetRole\x12!.raftchat.admin.v1.SetRoleRequest\x1a\".raftchat.admin.v1.SetRoleResponse\"\n" +
-	"\x88\xe1\xfd\x06\x03\x90\xe1\xfd\x06\x01\x12w\n" +
+	"\x88\xe1\xfd\x06\x03\x90\xe1\xfd\x06\x01\x12Z\n" +
+	"\bRestrict\x12\".raftchat.admin.v1.RestrictRequest\x1a#.raftchat.admin.v1.RestrictResponse\"\x05\x88\xe1\xfd\x06\x03\x12r\n" +
+	"\x10ListRestrictions\x12*.raftchat.admin.v1.ListRestrictionsRequest\x1a+.raftchat.admin.v1.ListRestrictionsResponse\"\x05\x88\xe1\xfd\x06\x01\x12w\n" +
 	"\x10SetRecordKeeping\x12*.raftchat.admin.v1.SetRecordKeepingRequest\x1a+.raftchat.admin.v1.SetRecordKeepingResponse\"\n" +
 	"\x88\xe1\xfd\x06\x03\x90\xe1\xfd\x06\x01\x12`\n" +
 	"\n" +
@@ -2995,7 +3336,7 @@ func file_raftchat_admin_v1_admin_proto_rawDescGZIP() []byte {
 	return file_raftchat_admin_v1_admin_proto_rawDescData
 }
 
-var file_raftchat_admin_v1_admin_proto_msgTypes = make([]protoimpl.MessageInfo, 43)
+var file_raftchat_admin_v1_admin_proto_msgTypes = make([]protoimpl.MessageInfo, 47)
 var file_raftchat_admin_v1_admin_proto_goTypes = []any{
 	(*ManagedAccount)(nil),              // 0: raftchat.admin.v1.ManagedAccount
 	(*ManagedReport)(nil),               // 1: raftchat.admin.v1.ManagedReport
@@ -3021,120 +3362,136 @@ var file_raftchat_admin_v1_admin_proto_goTypes = []any{
 	(*ListMembersResponse)(nil),         // 21: raftchat.admin.v1.ListMembersResponse
 	(*SetRoleRequest)(nil),              // 22: raftchat.admin.v1.SetRoleRequest
 	(*SetRoleResponse)(nil),             // 23: raftchat.admin.v1.SetRoleResponse
-	(*SetRecordKeepingRequest)(nil),     // 24: raftchat.admin.v1.SetRecordKeepingRequest
-	(*SetRecordKeepingResponse)(nil),    // 25: raftchat.admin.v1.SetRecordKeepingResponse
-	(*DeleteRoomRequest)(nil),           // 26: raftchat.admin.v1.DeleteRoomRequest
-	(*DeleteRoomResponse)(nil),          // 27: raftchat.admin.v1.DeleteRoomResponse
-	(*RoomSample)(nil),                  // 28: raftchat.admin.v1.RoomSample
-	(*PreviewChangeRequest)(nil),        // 29: raftchat.admin.v1.PreviewChangeRequest
-	(*PreviewChangeResponse)(nil),       // 30: raftchat.admin.v1.PreviewChangeResponse
-	(*DeleteMessagesRequest)(nil),       // 31: raftchat.admin.v1.DeleteMessagesRequest
-	(*DeleteMessagesResponse)(nil),      // 32: raftchat.admin.v1.DeleteMessagesResponse
-	(*ListReportsRequest)(nil),          // 33: raftchat.admin.v1.ListReportsRequest
-	(*ListReportsResponse)(nil),         // 34: raftchat.admin.v1.ListReportsResponse
-	(*ResolveReportRequest)(nil),        // 35: raftchat.admin.v1.ResolveReportRequest
-	(*ResolveReportResponse)(nil),       // 36: raftchat.admin.v1.ResolveReportResponse
-	(*GetSettingsRequest)(nil),          // 37: raftchat.admin.v1.GetSettingsRequest
-	(*GetSettingsResponse)(nil),         // 38: raftchat.admin.v1.GetSettingsResponse
-	(*UpdateSettingsRequest)(nil),       // 39: raftchat.admin.v1.UpdateSettingsRequest
-	(*UpdateSettingsResponse)(nil),      // 40: raftchat.admin.v1.UpdateSettingsResponse
-	(*ListSinksRequest)(nil),            // 41: raftchat.admin.v1.ListSinksRequest
-	(*ListSinksResponse)(nil),           // 42: raftchat.admin.v1.ListSinksResponse
-	(*chatpb.Account)(nil),              // 43: raftchat.v1.Account
-	(*chatpb.Report)(nil),               // 44: raftchat.v1.Report
-	(*timestamppb.Timestamp)(nil),       // 45: google.protobuf.Timestamp
-	(*chatpb.Room)(nil),                 // 46: raftchat.v1.Room
-	(*durationpb.Duration)(nil),         // 47: google.protobuf.Duration
-	(chatpb.AccountKind)(0),             // 48: raftchat.v1.AccountKind
-	(chatpb.MemberRole)(0),              // 49: raftchat.v1.MemberRole
-	(*chatpb.Member)(nil),               // 50: raftchat.v1.Member
-	(*chatpb.Expectation)(nil),          // 51: raftchat.v1.Expectation
-	(*chatpb.Settings)(nil),             // 52: raftchat.v1.Settings
+	(*RestrictRequest)(nil),             // 24: raftchat.admin.v1.RestrictRequest
+	(*RestrictResponse)(nil),            // 25: raftchat.admin.v1.RestrictResponse
+	(*ListRestrictionsRequest)(nil),     // 26: raftchat.admin.v1.ListRestrictionsRequest
+	(*ListRestrictionsResponse)(nil),    // 27: raftchat.admin.v1.ListRestrictionsResponse
+	(*SetRecordKeepingRequest)(nil),     // 28: raftchat.admin.v1.SetRecordKeepingRequest
+	(*SetRecordKeepingResponse)(nil),    // 29: raftchat.admin.v1.SetRecordKeepingResponse
+	(*DeleteRoomRequest)(nil),           // 30: raftchat.admin.v1.DeleteRoomRequest
+	(*DeleteRoomResponse)(nil),          // 31: raftchat.admin.v1.DeleteRoomResponse
+	(*RoomSample)(nil),                  // 32: raftchat.admin.v1.RoomSample
+	(*PreviewChangeRequest)(nil),        // 33: raftchat.admin.v1.PreviewChangeRequest
+	(*PreviewChangeResponse)(nil),       // 34: raftchat.admin.v1.PreviewChangeResponse
+	(*DeleteMessagesRequest)(nil),       // 35: raftchat.admin.v1.DeleteMessagesRequest
+	(*DeleteMessagesResponse)(nil),      // 36: raftchat.admin.v1.DeleteMessagesResponse
+	(*ListReportsRequest)(nil),          // 37: raftchat.admin.v1.ListReportsRequest
+	(*ListReportsResponse)(nil),         // 38: raftchat.admin.v1.ListReportsResponse
+	(*ResolveReportRequest)(nil),        // 39: raftchat.admin.v1.ResolveReportRequest
+	(*ResolveReportResponse)(nil),       // 40: raftchat.admin.v1.ResolveReportResponse
+	(*GetSettingsRequest)(nil),          // 41: raftchat.admin.v1.GetSettingsRequest
+	(*GetSettingsResponse)(nil),         // 42: raftchat.admin.v1.GetSettingsResponse
+	(*UpdateSettingsRequest)(nil),       // 43: raftchat.admin.v1.UpdateSettingsRequest
+	(*UpdateSettingsResponse)(nil),      // 44: raftchat.admin.v1.UpdateSettingsResponse
+	(*ListSinksRequest)(nil),            // 45: raftchat.admin.v1.ListSinksRequest
+	(*ListSinksResponse)(nil),           // 46: raftchat.admin.v1.ListSinksResponse
+	(*chatpb.Account)(nil),              // 47: raftchat.v1.Account
+	(*chatpb.Report)(nil),               // 48: raftchat.v1.Report
+	(*timestamppb.Timestamp)(nil),       // 49: google.protobuf.Timestamp
+	(*chatpb.Room)(nil),                 // 50: raftchat.v1.Room
+	(*durationpb.Duration)(nil),         // 51: google.protobuf.Duration
+	(chatpb.AccountKind)(0),             // 52: raftchat.v1.AccountKind
+	(chatpb.MemberRole)(0),              // 53: raftchat.v1.MemberRole
+	(*chatpb.Member)(nil),               // 54: raftchat.v1.Member
+	(*chatpb.Expectation)(nil),          // 55: raftchat.v1.Expectation
+	(chatpb.RestrictionKind)(0),         // 56: raftchat.v1.RestrictionKind
+	(*chatpb.Restriction)(nil),          // 57: raftchat.v1.Restriction
+	(*chatpb.Settings)(nil),             // 58: raftchat.v1.Settings
 }
 var file_raftchat_admin_v1_admin_proto_depIdxs = []int32{
-	43, // 0: raftchat.admin.v1.ManagedAccount.account:type_name -> raftchat.v1.Account
-	44, // 1: raftchat.admin.v1.ManagedReport.report:type_name -> raftchat.v1.Report
-	45, // 2: raftchat.admin.v1.ManagedReport.create_time:type_name -> google.protobuf.Timestamp
-	46, // 3: raftchat.admin.v1.ManagedReport.room:type_name -> raftchat.v1.Room
-	45, // 4: raftchat.admin.v1.ManagedReport.resolve_time:type_name -> google.protobuf.Timestamp
-	47, // 5: raftchat.admin.v1.Sink.lag:type_name -> google.protobuf.Duration
-	47, // 6: raftchat.admin.v1.Sink.max_lag:type_name -> google.protobuf.Duration
+	47, // 0: raftchat.admin.v1.ManagedAccount.account:type_name -> raftchat.v1.Account
+	48, // 1: raftchat.admin.v1.ManagedReport.report:type_name -> raftchat.v1.Report
+	49, // 2: raftchat.admin.v1.ManagedReport.create_time:type_name -> google.protobuf.Timestamp
+	50, // 3: raftchat.admin.v1.ManagedReport.room:type_name -> raftchat.v1.Room
+	49, // 4: raftchat.admin.v1.ManagedReport.resolve_time:type_name -> google.protobuf.Timestamp
+	51, // 5: raftchat.admin.v1.Sink.lag:type_name -> google.protobuf.Duration
+	51, // 6: raftchat.admin.v1.Sink.max_lag:type_name -> google.protobuf.Duration
 	0,  // 7: raftchat.admin.v1.ListAccountsResponse.accounts:type_name -> raftchat.admin.v1.ManagedAccount
 	5,  // 8: raftchat.admin.v1.ListAccountsResponse.deletion_preview:type_name -> raftchat.admin.v1.DeletionPreview
-	28, // 9: raftchat.admin.v1.DeletionPreview.owned_rooms:type_name -> raftchat.admin.v1.RoomSample
-	28, // 10: raftchat.admin.v1.DeletionPreview.abandoned_rooms:type_name -> raftchat.admin.v1.RoomSample
+	32, // 9: raftchat.admin.v1.DeletionPreview.owned_rooms:type_name -> raftchat.admin.v1.RoomSample
+	32, // 10: raftchat.admin.v1.DeletionPreview.abandoned_rooms:type_name -> raftchat.admin.v1.RoomSample
 	0,  // 11: raftchat.admin.v1.ListLargestAccountsResponse.accounts:type_name -> raftchat.admin.v1.ManagedAccount
-	48, // 12: raftchat.admin.v1.CreateAccountRequest.kind:type_name -> raftchat.v1.AccountKind
+	52, // 12: raftchat.admin.v1.CreateAccountRequest.kind:type_name -> raftchat.v1.AccountKind
 	0,  // 13: raftchat.admin.v1.CreateAccountResponse.account:type_name -> raftchat.admin.v1.ManagedAccount
-	48, // 14: raftchat.admin.v1.UpdateAccountRequest.kind:type_name -> raftchat.v1.AccountKind
+	52, // 14: raftchat.admin.v1.UpdateAccountRequest.kind:type_name -> raftchat.v1.AccountKind
 	0,  // 15: raftchat.admin.v1.UpdateAccountResponse.account:type_name -> raftchat.admin.v1.ManagedAccount
-	46, // 16: raftchat.admin.v1.ListRoomsResponse.rooms:type_name -> raftchat.v1.Room
-	49, // 17: raftchat.admin.v1.ListMembersRequest.role:type_name -> raftchat.v1.MemberRole
-	50, // 18: raftchat.admin.v1.ListMembersResponse.members:type_name -> raftchat.v1.Member
-	49, // 19: raftchat.admin.v1.SetRoleRequest.role:type_name -> raftchat.v1.MemberRole
-	51, // 20: raftchat.admin.v1.SetRoleRequest.expected:type_name -> raftchat.v1.Expectation
-	51, // 21: raftchat.admin.v1.SetRecordKeepingRequest.expected:type_name -> raftchat.v1.Expectation
-	46, // 22: raftchat.admin.v1.SetRecordKeepingResponse.room:type_name -> raftchat.v1.Room
-	51, // 23: raftchat.admin.v1.DeleteRoomRequest.expected:type_name -> raftchat.v1.Expectation
-	22, // 24: raftchat.admin.v1.PreviewChangeRequest.set_role:type_name -> raftchat.admin.v1.SetRoleRequest
-	24, // 25: raftchat.admin.v1.PreviewChangeRequest.set_record_keeping:type_name -> raftchat.admin.v1.SetRecordKeepingRequest
-	26, // 26: raftchat.admin.v1.PreviewChangeRequest.delete_room:type_name -> raftchat.admin.v1.DeleteRoomRequest
-	51, // 27: raftchat.admin.v1.PreviewChangeResponse.expected:type_name -> raftchat.v1.Expectation
-	46, // 28: raftchat.admin.v1.PreviewChangeResponse.room:type_name -> raftchat.v1.Room
-	1,  // 29: raftchat.admin.v1.ListReportsResponse.reports:type_name -> raftchat.admin.v1.ManagedReport
-	51, // 30: raftchat.admin.v1.ResolveReportRequest.expected:type_name -> raftchat.v1.Expectation
-	52, // 31: raftchat.admin.v1.GetSettingsResponse.settings:type_name -> raftchat.v1.Settings
-	47, // 32: raftchat.admin.v1.GetSettingsResponse.backup_window:type_name -> google.protobuf.Duration
-	47, // 33: raftchat.admin.v1.UpdateSettingsRequest.edit_window:type_name -> google.protobuf.Duration
-	47, // 34: raftchat.admin.v1.UpdateSettingsRequest.delete_window:type_name -> google.protobuf.Duration
-	47, // 35: raftchat.admin.v1.UpdateSettingsRequest.retention:type_name -> google.protobuf.Duration
-	47, // 36: raftchat.admin.v1.UpdateSettingsRequest.backup_window:type_name -> google.protobuf.Duration
-	52, // 37: raftchat.admin.v1.UpdateSettingsResponse.settings:type_name -> raftchat.v1.Settings
-	47, // 38: raftchat.admin.v1.UpdateSettingsResponse.backup_window:type_name -> google.protobuf.Duration
-	2,  // 39: raftchat.admin.v1.ListSinksResponse.sinks:type_name -> raftchat.admin.v1.Sink
-	3,  // 40: raftchat.admin.v1.AdminService.ListAccounts:input_type -> raftchat.admin.v1.ListAccountsRequest
-	6,  // 41: raftchat.admin.v1.AdminService.ListLargestAccounts:input_type -> raftchat.admin.v1.ListLargestAccountsRequest
-	8,  // 42: raftchat.admin.v1.AdminService.CreateAccount:input_type -> raftchat.admin.v1.CreateAccountRequest
-	10, // 43: raftchat.admin.v1.AdminService.UpdateAccount:input_type -> raftchat.admin.v1.UpdateAccountRequest
-	12, // 44: raftchat.admin.v1.AdminService.CreateToken:input_type -> raftchat.admin.v1.CreateTokenRequest
-	14, // 45: raftchat.admin.v1.AdminService.DeleteAccount:input_type -> raftchat.admin.v1.DeleteAccountRequest
-	16, // 46: raftchat.admin.v1.AdminService.ReleaseName:input_type -> raftchat.admin.v1.ReleaseNameRequest
-	18, // 47: raftchat.admin.v1.AdminService.ListRooms:input_type -> raftchat.admin.v1.ListRoomsRequest
-	20, // 48: raftchat.admin.v1.AdminService.ListMembers:input_type -> raftchat.admin.v1.ListMembersRequest
-	22, // 49: raftchat.admin.v1.AdminService.SetRole:input_type -> raftchat.admin.v1.SetRoleRequest
-	24, // 50: raftchat.admin.v1.AdminService.SetRecordKeeping:input_type -> raftchat.admin.v1.SetRecordKeepingRequest
-	26, // 51: raftchat.admin.v1.AdminService.DeleteRoom:input_type -> raftchat.admin.v1.DeleteRoomRequest
-	29, // 52: raftchat.admin.v1.AdminService.PreviewChange:input_type -> raftchat.admin.v1.PreviewChangeRequest
-	31, // 53: raftchat.admin.v1.AdminService.DeleteMessages:input_type -> raftchat.admin.v1.DeleteMessagesRequest
-	33, // 54: raftchat.admin.v1.AdminService.ListReports:input_type -> raftchat.admin.v1.ListReportsRequest
-	35, // 55: raftchat.admin.v1.AdminService.ResolveReport:input_type -> raftchat.admin.v1.ResolveReportRequest
-	37, // 56: raftchat.admin.v1.AdminService.GetSettings:input_type -> raftchat.admin.v1.GetSettingsRequest
-	39, // 57: raftchat.admin.v1.AdminService.UpdateSettings:input_type -> raftchat.admin.v1.UpdateSettingsRequest
-	41, // 58: raftchat.admin.v1.AdminService.ListSinks:input_type -> raftchat.admin.v1.ListSinksRequest
-	4,  // 59: raftchat.admin.v1.AdminService.ListAccounts:output_type -> raftchat.admin.v1.ListAccountsResponse
-	7,  // 60: raftchat.admin.v1.AdminService.ListLargestAccounts:output_type -> raftchat.admin.v1.ListLargestAccountsResponse
-	9,  // 61: raftchat.admin.v1.AdminService.CreateAccount:output_type -> raftchat.admin.v1.CreateAccountResponse
-	11, // 62: raftchat.admin.v1.AdminService.UpdateAccount:output_type -> raftchat.admin.v1.UpdateAccountResponse
-	13, // 63: raftchat.admin.v1.AdminService.CreateToken:output_type -> raftchat.admin.v1.CreateTokenResponse
-	15, // 64: raftchat.admin.v1.AdminService.DeleteAccount:output_type -> raftchat.admin.v1.DeleteAccountResponse
-	17, // 65: raftchat.admin.v1.AdminService.ReleaseName:output_type -> raftchat.admin.v1.ReleaseNameResponse
-	19, // 66: raftchat.admin.v1.AdminService.ListRooms:output_type -> raftchat.admin.v1.ListRoomsResponse
-	21, // 67: raftchat.admin.v1.AdminService.ListMembers:output_type -> raftchat.admin.v1.ListMembersResponse
-	23, // 68: raftchat.admin.v1.AdminService.SetRole:output_type -> raftchat.admin.v1.SetRoleResponse
-	25, // 69: raftchat.admin.v1.AdminService.SetRecordKeeping:output_type -> raftchat.admin.v1.SetRecordKeepingResponse
-	27, // 70: raftchat.admin.v1.AdminService.DeleteRoom:output_type -> raftchat.admin.v1.DeleteRoomResponse
-	30, // 71: raftchat.admin.v1.AdminService.PreviewChange:output_type -> raftchat.admin.v1.PreviewChangeResponse
-	32, // 72: raftchat.admin.v1.AdminService.DeleteMessages:output_type -> raftchat.admin.v1.DeleteMessagesResponse
-	34, // 73: raftchat.admin.v1.AdminService.ListReports:output_type -> raftchat.admin.v1.ListReportsResponse
-	36, // 74: raftchat.admin.v1.AdminService.ResolveReport:output_type -> raftchat.admin.v1.ResolveReportResponse
-	38, // 75: raftchat.admin.v1.AdminService.GetSettings:output_type -> raftchat.admin.v1.GetSettingsResponse
-	40, // 76: raftchat.admin.v1.AdminService.UpdateSettings:output_type -> raftchat.admin.v1.UpdateSettingsResponse
-	42, // 77: raftchat.admin.v1.AdminService.ListSinks:output_type -> raftchat.admin.v1.ListSinksResponse
-	59, // [59:78] is the sub-list for method output_type
-	40, // [40:59] is the sub-list for method input_type
-	40, // [40:40] is the sub-list for extension type_name
-	40, // [40:40] is the sub-list for extension extendee
-	0,  // [0:40] is the sub-list for field type_name
+	50, // 16: raftchat.admin.v1.ListRoomsResponse.rooms:type_name -> raftchat.v1.Room
+	53, // 17: raftchat.admin.v1.ListMembersRequest.role:type_name -> raftchat.v1.MemberRole
+	54, // 18: raftchat.admin.v1.ListMembersResponse.members:type_name -> raftchat.v1.Member
+	53, // 19: raftchat.admin.v1.SetRoleRequest.role:type_name -> raftchat.v1.MemberRole
+	55, // 20: raftchat.admin.v1.SetRoleRequest.expected:type_name -> raftchat.v1.Expectation
+	56, // 21: raftchat.admin.v1.RestrictRequest.kind:type_name -> raftchat.v1.RestrictionKind
+	51, // 22: raftchat.admin.v1.RestrictRequest.duration:type_name -> google.protobuf.Duration
+	57, // 23: raftchat.admin.v1.RestrictResponse.restriction:type_name -> raftchat.v1.Restriction
+	57, // 24: raftchat.admin.v1.ListRestrictionsResponse.restrictions:type_name -> raftchat.v1.Restriction
+	50, // 25: raftchat.admin.v1.ListRestrictionsResponse.rooms:type_name -> raftchat.v1.Room
+	55, // 26: raftchat.admin.v1.SetRecordKeepingRequest.expected:type_name -> raftchat.v1.Expectation
+	50, // 27: raftchat.admin.v1.SetRecordKeepingResponse.room:type_name -> raftchat.v1.Room
+	55, // 28: raftchat.admin.v1.DeleteRoomRequest.expected:type_name -> raftchat.v1.Expectation
+	22, // 29: raftchat.admin.v1.PreviewChangeRequest.set_role:type_name -> raftchat.admin.v1.SetRoleRequest
+	28, // 30: raftchat.admin.v1.PreviewChangeRequest.set_record_keeping:type_name -> raftchat.admin.v1.SetRecordKeepingRequest
+	30, // 31: raftchat.admin.v1.PreviewChangeRequest.delete_room:type_name -> raftchat.admin.v1.DeleteRoomRequest
+	55, // 32: raftchat.admin.v1.PreviewChangeResponse.expected:type_name -> raftchat.v1.Expectation
+	50, // 33: raftchat.admin.v1.PreviewChangeResponse.room:type_name -> raftchat.v1.Room
+	51, // 34: raftchat.admin.v1.DeleteMessagesRequest.max_age:type_name -> google.protobuf.Duration
+	1,  // 35: raftchat.admin.v1.ListReportsResponse.reports:type_name -> raftchat.admin.v1.ManagedReport
+	55, // 36: raftchat.admin.v1.ResolveReportRequest.expected:type_name -> raftchat.v1.Expectation
+	58, // 37: raftchat.admin.v1.GetSettingsResponse.settings:type_name -> raftchat.v1.Settings
+	51, // 38: raftchat.admin.v1.GetSettingsResponse.backup_window:type_name -> google.protobuf.Duration
+	51, // 39: raftchat.admin.v1.UpdateSettingsRequest.edit_window:type_name -> google.protobuf.Duration
+	51, // 40: raftchat.admin.v1.UpdateSettingsRequest.delete_window:type_name -> google.protobuf.Duration
+	51, // 41: raftchat.admin.v1.UpdateSettingsRequest.retention:type_name -> google.protobuf.Duration
+	51, // 42: raftchat.admin.v1.UpdateSettingsRequest.backup_window:type_name -> google.protobuf.Duration
+	58, // 43: raftchat.admin.v1.UpdateSettingsResponse.settings:type_name -> raftchat.v1.Settings
+	51, // 44: raftchat.admin.v1.UpdateSettingsResponse.backup_window:type_name -> google.protobuf.Duration
+	2,  // 45: raftchat.admin.v1.ListSinksResponse.sinks:type_name -> raftchat.admin.v1.Sink
+	3,  // 46: raftchat.admin.v1.AdminService.ListAccounts:input_type -> raftchat.admin.v1.ListAccountsRequest
+	6,  // 47: raftchat.admin.v1.AdminService.ListLargestAccounts:input_type -> raftchat.admin.v1.ListLargestAccountsRequest
+	8,  // 48: raftchat.admin.v1.AdminService.CreateAccount:input_type -> raftchat.admin.v1.CreateAccountRequest
+	10, // 49: raftchat.admin.v1.AdminService.UpdateAccount:input_type -> raftchat.admin.v1.UpdateAccountRequest
+	12, // 50: raftchat.admin.v1.AdminService.CreateToken:input_type -> raftchat.admin.v1.CreateTokenRequest
+	14, // 51: raftchat.admin.v1.AdminService.DeleteAccount:input_type -> raftchat.admin.v1.DeleteAccountRequest
+	16, // 52: raftchat.admin.v1.AdminService.ReleaseName:input_type -> raftchat.admin.v1.ReleaseNameRequest
+	18, // 53: raftchat.admin.v1.AdminService.ListRooms:input_type -> raftchat.admin.v1.ListRoomsRequest
+	20, // 54: raftchat.admin.v1.AdminService.ListMembers:input_type -> raftchat.admin.v1.ListMembersRequest
+	22, // 55: raftchat.admin.v1.AdminService.SetRole:input_type -> raftchat.admin.v1.SetRoleRequest
+	24, // 56: raftchat.admin.v1.AdminService.Restrict:input_type -> raftchat.admin.v1.RestrictRequest
+	26, // 57: raftchat.admin.v1.AdminService.ListRestrictions:input_type -> raftchat.admin.v1.ListRestrictionsRequest
+	28, // 58: raftchat.admin.v1.AdminService.SetRecordKeeping:input_type -> raftchat.admin.v1.SetRecordKeepingRequest
+	30, // 59: raftchat.admin.v1.AdminService.DeleteRoom:input_type -> raftchat.admin.v1.DeleteRoomRequest
+	33, // 60: raftchat.admin.v1.AdminService.PreviewChange:input_type -> raftchat.admin.v1.PreviewChangeRequest
+	35, // 61: raftchat.admin.v1.AdminService.DeleteMessages:input_type -> raftchat.admin.v1.DeleteMessagesRequest
+	37, // 62: raftchat.admin.v1.AdminService.ListReports:input_type -> raftchat.admin.v1.ListReportsRequest
+	39, // 63: raftchat.admin.v1.AdminService.ResolveReport:input_type -> raftchat.admin.v1.ResolveReportRequest
+	41, // 64: raftchat.admin.v1.AdminService.GetSettings:input_type -> raftchat.admin.v1.GetSettingsRequest
+	43, // 65: raftchat.admin.v1.AdminService.UpdateSettings:input_type -> raftchat.admin.v1.UpdateSettingsRequest
+	45, // 66: raftchat.admin.v1.AdminService.ListSinks:input_type -> raftchat.admin.v1.ListSinksRequest
+	4,  // 67: raftchat.admin.v1.AdminService.ListAccounts:output_type -> raftchat.admin.v1.ListAccountsResponse
+	7,  // 68: raftchat.admin.v1.AdminService.ListLargestAccounts:output_type -> raftchat.admin.v1.ListLargestAccountsResponse
+	9,  // 69: raftchat.admin.v1.AdminService.CreateAccount:output_type -> raftchat.admin.v1.CreateAccountResponse
+	11, // 70: raftchat.admin.v1.AdminService.UpdateAccount:output_type -> raftchat.admin.v1.UpdateAccountResponse
+	13, // 71: raftchat.admin.v1.AdminService.CreateToken:output_type -> raftchat.admin.v1.CreateTokenResponse
+	15, // 72: raftchat.admin.v1.AdminService.DeleteAccount:output_type -> raftchat.admin.v1.DeleteAccountResponse
+	17, // 73: raftchat.admin.v1.AdminService.ReleaseName:output_type -> raftchat.admin.v1.ReleaseNameResponse
+	19, // 74: raftchat.admin.v1.AdminService.ListRooms:output_type -> raftchat.admin.v1.ListRoomsResponse
+	21, // 75: raftchat.admin.v1.AdminService.ListMembers:output_type -> raftchat.admin.v1.ListMembersResponse
+	23, // 76: raftchat.admin.v1.AdminService.SetRole:output_type -> raftchat.admin.v1.SetRoleResponse
+	25, // 77: raftchat.admin.v1.AdminService.Restrict:output_type -> raftchat.admin.v1.RestrictResponse
+	27, // 78: raftchat.admin.v1.AdminService.ListRestrictions:output_type -> raftchat.admin.v1.ListRestrictionsResponse
+	29, // 79: raftchat.admin.v1.AdminService.SetRecordKeeping:output_type -> raftchat.admin.v1.SetRecordKeepingResponse
+	31, // 80: raftchat.admin.v1.AdminService.DeleteRoom:output_type -> raftchat.admin.v1.DeleteRoomResponse
+	34, // 81: raftchat.admin.v1.AdminService.PreviewChange:output_type -> raftchat.admin.v1.PreviewChangeResponse
+	36, // 82: raftchat.admin.v1.AdminService.DeleteMessages:output_type -> raftchat.admin.v1.DeleteMessagesResponse
+	38, // 83: raftchat.admin.v1.AdminService.ListReports:output_type -> raftchat.admin.v1.ListReportsResponse
+	40, // 84: raftchat.admin.v1.AdminService.ResolveReport:output_type -> raftchat.admin.v1.ResolveReportResponse
+	42, // 85: raftchat.admin.v1.AdminService.GetSettings:output_type -> raftchat.admin.v1.GetSettingsResponse
+	44, // 86: raftchat.admin.v1.AdminService.UpdateSettings:output_type -> raftchat.admin.v1.UpdateSettingsResponse
+	46, // 87: raftchat.admin.v1.AdminService.ListSinks:output_type -> raftchat.admin.v1.ListSinksResponse
+	67, // [67:88] is the sub-list for method output_type
+	46, // [46:67] is the sub-list for method input_type
+	46, // [46:46] is the sub-list for extension type_name
+	46, // [46:46] is the sub-list for extension extendee
+	0,  // [0:46] is the sub-list for field type_name
 }
 
 func init() { file_raftchat_admin_v1_admin_proto_init() }
@@ -3144,20 +3501,20 @@ func file_raftchat_admin_v1_admin_proto_init() {
 	}
 	file_raftchat_admin_v1_admin_proto_msgTypes[0].OneofWrappers = []any{}
 	file_raftchat_admin_v1_admin_proto_msgTypes[10].OneofWrappers = []any{}
-	file_raftchat_admin_v1_admin_proto_msgTypes[24].OneofWrappers = []any{}
-	file_raftchat_admin_v1_admin_proto_msgTypes[29].OneofWrappers = []any{
+	file_raftchat_admin_v1_admin_proto_msgTypes[28].OneofWrappers = []any{}
+	file_raftchat_admin_v1_admin_proto_msgTypes[33].OneofWrappers = []any{
 		(*PreviewChangeRequest_SetRole)(nil),
 		(*PreviewChangeRequest_SetRecordKeeping)(nil),
 		(*PreviewChangeRequest_DeleteRoom)(nil),
 	}
-	file_raftchat_admin_v1_admin_proto_msgTypes[39].OneofWrappers = []any{}
+	file_raftchat_admin_v1_admin_proto_msgTypes[43].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_raftchat_admin_v1_admin_proto_rawDesc), len(file_raftchat_admin_v1_admin_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   43,
+			NumMessages:   47,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -29,6 +29,8 @@ const (
 	AdminService_ListRooms_FullMethodName           = "/raftchat.admin.v1.AdminService/ListRooms"
 	AdminService_ListMembers_FullMethodName         = "/raftchat.admin.v1.AdminService/ListMembers"
 	AdminService_SetRole_FullMethodName             = "/raftchat.admin.v1.AdminService/SetRole"
+	AdminService_Restrict_FullMethodName            = "/raftchat.admin.v1.AdminService/Restrict"
+	AdminService_ListRestrictions_FullMethodName    = "/raftchat.admin.v1.AdminService/ListRestrictions"
 	AdminService_SetRecordKeeping_FullMethodName    = "/raftchat.admin.v1.AdminService/SetRecordKeeping"
 	AdminService_DeleteRoom_FullMethodName          = "/raftchat.admin.v1.AdminService/DeleteRoom"
 	AdminService_PreviewChange_FullMethodName       = "/raftchat.admin.v1.AdminService/PreviewChange"
@@ -204,6 +206,30 @@ type AdminServiceClient interface {
 	//
 	// Retry: safe.
 	SetRole(ctx context.Context, in *SetRoleRequest, opts ...grpc.CallOption) (*SetRoleResponse, error)
+	// Restrict mutes or bans any user in any room or everywhere, or lifts that
+	// restriction, as raftchat.v1.RoomService.Restrict does. Only an operator can
+	// lift it again. A user of the application needs no account yet.
+	//
+	// A ban everywhere disables the account, as UpdateAccount does, and its end
+	// enables the account again. UpdateAccountRequest.disabled lifts such a ban,
+	// or takes its end away.
+	//
+	// Reasons:
+	//
+	//   - NO_SUCH_ROOM, NO_SUCH_USER (NOT_FOUND).
+	//   - DIRECT_ROOM (FAILED_PRECONDITION) in a direct room, except for the mute of
+	//     one of its users.
+	//   - OPERATION_TOO_OLD (FAILED_PRECONDITION) as for RoomService.Restrict.
+	//
+	// Retry: safe.
+	Restrict(ctx context.Context, in *RestrictRequest, opts ...grpc.CallOption) (*RestrictResponse, error)
+	// ListRestrictions lists the mutes and bans that are in force. Those that
+	// apply everywhere are first, and then those of the oldest room. Without a
+	// room or a user, it omits the bans by SetRole and the accounts that
+	// UpdateAccount has disabled.
+	//
+	// Reasons: NO_SUCH_ROOM, NO_SUCH_USER (NOT_FOUND).
+	ListRestrictions(ctx context.Context, in *ListRestrictionsRequest, opts ...grpc.CallOption) (*ListRestrictionsResponse, error)
 	// SetRecordKeeping decides whether any room, also a direct room, keeps the
 	// earlier versions of its messages, and whether it is on a legal hold. Both
 	// also apply to its threads.
@@ -228,9 +254,8 @@ type AdminServiceClient interface {
 	//
 	// Retry: safe.
 	SetRecordKeeping(ctx context.Context, in *SetRecordKeepingRequest, opts ...grpc.CallOption) (*SetRecordKeepingResponse, error)
-	// DeleteRoom deletes any room with its messages, threads and files. An open
-	// report keeps its copies until it is resolved. The users of a deleted direct
-	// room can begin a new one.
+	// DeleteRoom deletes any room with its messages, threads and files. Reports
+	// keep their copies. The users of a deleted direct room can begin a new one.
 	//
 	// Reasons: NO_SUCH_ROOM (NOT_FOUND), also if the room is already deleted, and
 	// LEGAL_HOLD (FAILED_PRECONDITION).
@@ -244,7 +269,8 @@ type AdminServiceClient interface {
 	// Reasons: those of the request.
 	PreviewChange(ctx context.Context, in *PreviewChangeRequest, opts ...grpc.CallOption) (*PreviewChangeResponse, error)
 	// DeleteMessages deletes messages of any room or thread for everybody. Copies
-	// in reports remain.
+	// in reports remain. With user, it deletes that user's recent messages, as
+	// raftchat.v1.MessageService.DeleteMessages does.
 	//
 	// Reasons: NO_SUCH_MESSAGE (NOT_FOUND), and LEGAL_HOLD (FAILED_PRECONDITION) for
 	// erase_deleted_senders. The call then deletes no message.
@@ -252,12 +278,11 @@ type AdminServiceClient interface {
 	// Retry: safe.
 	DeleteMessages(ctx context.Context, in *DeleteMessagesRequest, opts ...grpc.CallOption) (*DeleteMessagesResponse, error)
 	// ListReports lists the reports of the last 30 days, oldest first. A page has
-	// at most 20 reports.
+	// at most 20 reports, and about 1 MiB.
 	ListReports(ctx context.Context, in *ListReportsRequest, opts ...grpc.CallOption) (*ListReportsResponse, error)
 	// ResolveReport marks a report as resolved. It has no effect on a report that
 	// is already resolved. If the sender of the message is deleted, the report
-	// loses the name, and after an erasure also the copies of this sender. If the
-	// room is deleted, the report loses all copies.
+	// loses the name, and after an erasure also the copies of this sender.
 	//
 	// Reasons: NO_SUCH_REPORT (NOT_FOUND) also for an expired report. List the
 	// reports again.
@@ -385,6 +410,26 @@ func (c *adminServiceClient) SetRole(ctx context.Context, in *SetRoleRequest, op
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(SetRoleResponse)
 	err := c.cc.Invoke(ctx, AdminService_SetRole_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *adminServiceClient) Restrict(ctx context.Context, in *RestrictRequest, opts ...grpc.CallOption) (*RestrictResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(RestrictResponse)
+	err := c.cc.Invoke(ctx, AdminService_Restrict_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *adminServiceClient) ListRestrictions(ctx context.Context, in *ListRestrictionsRequest, opts ...grpc.CallOption) (*ListRestrictionsResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ListRestrictionsResponse)
+	err := c.cc.Invoke(ctx, AdminService_ListRestrictions_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -645,6 +690,30 @@ type AdminServiceServer interface {
 	//
 	// Retry: safe.
 	SetRole(context.Context, *SetRoleRequest) (*SetRoleResponse, error)
+	// Restrict mutes or bans any user in any room or everywhere, or lifts that
+	// restriction, as raftchat.v1.RoomService.Restrict does. Only an operator can
+	// lift it again. A user of the application needs no account yet.
+	//
+	// A ban everywhere disables the account, as UpdateAccount does, and its end
+	// enables the account again. UpdateAccountRequest.disabled lifts such a ban,
+	// or takes its end away.
+	//
+	// Reasons:
+	//
+	//   - NO_SUCH_ROOM, NO_SUCH_USER (NOT_FOUND).
+	//   - DIRECT_ROOM (FAILED_PRECONDITION) in a direct room, except for the mute of
+	//     one of its users.
+	//   - OPERATION_TOO_OLD (FAILED_PRECONDITION) as for RoomService.Restrict.
+	//
+	// Retry: safe.
+	Restrict(context.Context, *RestrictRequest) (*RestrictResponse, error)
+	// ListRestrictions lists the mutes and bans that are in force. Those that
+	// apply everywhere are first, and then those of the oldest room. Without a
+	// room or a user, it omits the bans by SetRole and the accounts that
+	// UpdateAccount has disabled.
+	//
+	// Reasons: NO_SUCH_ROOM, NO_SUCH_USER (NOT_FOUND).
+	ListRestrictions(context.Context, *ListRestrictionsRequest) (*ListRestrictionsResponse, error)
 	// SetRecordKeeping decides whether any room, also a direct room, keeps the
 	// earlier versions of its messages, and whether it is on a legal hold. Both
 	// also apply to its threads.
@@ -669,9 +738,8 @@ type AdminServiceServer interface {
 	//
 	// Retry: safe.
 	SetRecordKeeping(context.Context, *SetRecordKeepingRequest) (*SetRecordKeepingResponse, error)
-	// DeleteRoom deletes any room with its messages, threads and files. An open
-	// report keeps its copies until it is resolved. The users of a deleted direct
-	// room can begin a new one.
+	// DeleteRoom deletes any room with its messages, threads and files. Reports
+	// keep their copies. The users of a deleted direct room can begin a new one.
 	//
 	// Reasons: NO_SUCH_ROOM (NOT_FOUND), also if the room is already deleted, and
 	// LEGAL_HOLD (FAILED_PRECONDITION).
@@ -685,7 +753,8 @@ type AdminServiceServer interface {
 	// Reasons: those of the request.
 	PreviewChange(context.Context, *PreviewChangeRequest) (*PreviewChangeResponse, error)
 	// DeleteMessages deletes messages of any room or thread for everybody. Copies
-	// in reports remain.
+	// in reports remain. With user, it deletes that user's recent messages, as
+	// raftchat.v1.MessageService.DeleteMessages does.
 	//
 	// Reasons: NO_SUCH_MESSAGE (NOT_FOUND), and LEGAL_HOLD (FAILED_PRECONDITION) for
 	// erase_deleted_senders. The call then deletes no message.
@@ -693,12 +762,11 @@ type AdminServiceServer interface {
 	// Retry: safe.
 	DeleteMessages(context.Context, *DeleteMessagesRequest) (*DeleteMessagesResponse, error)
 	// ListReports lists the reports of the last 30 days, oldest first. A page has
-	// at most 20 reports.
+	// at most 20 reports, and about 1 MiB.
 	ListReports(context.Context, *ListReportsRequest) (*ListReportsResponse, error)
 	// ResolveReport marks a report as resolved. It has no effect on a report that
 	// is already resolved. If the sender of the message is deleted, the report
-	// loses the name, and after an erasure also the copies of this sender. If the
-	// room is deleted, the report loses all copies.
+	// loses the name, and after an erasure also the copies of this sender.
 	//
 	// Reasons: NO_SUCH_REPORT (NOT_FOUND) also for an expired report. List the
 	// reports again.
@@ -761,6 +829,12 @@ func (UnimplementedAdminServiceServer) ListMembers(context.Context, *ListMembers
 }
 func (UnimplementedAdminServiceServer) SetRole(context.Context, *SetRoleRequest) (*SetRoleResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method SetRole not implemented")
+}
+func (UnimplementedAdminServiceServer) Restrict(context.Context, *RestrictRequest) (*RestrictResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Restrict not implemented")
+}
+func (UnimplementedAdminServiceServer) ListRestrictions(context.Context, *ListRestrictionsRequest) (*ListRestrictionsResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ListRestrictions not implemented")
 }
 func (UnimplementedAdminServiceServer) SetRecordKeeping(context.Context, *SetRecordKeepingRequest) (*SetRecordKeepingResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method SetRecordKeeping not implemented")
@@ -990,6 +1064,42 @@ func _AdminService_SetRole_Handler(srv interface{}, ctx context.Context, dec fun
 	return interceptor(ctx, in, info, handler)
 }
 
+func _AdminService_Restrict_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(RestrictRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AdminServiceServer).Restrict(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: AdminService_Restrict_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AdminServiceServer).Restrict(ctx, req.(*RestrictRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _AdminService_ListRestrictions_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ListRestrictionsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AdminServiceServer).ListRestrictions(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: AdminService_ListRestrictions_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AdminServiceServer).ListRestrictions(ctx, req.(*ListRestrictionsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _AdminService_SetRecordKeeping_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(SetRecordKeepingRequest)
 	if err := dec(in); err != nil {
@@ -1198,6 +1308,14 @@ var AdminService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "SetRole",
 			Handler:    _AdminService_SetRole_Handler,
+		},
+		{
+			MethodName: "Restrict",
+			Handler:    _AdminService_Restrict_Handler,
+		},
+		{
+			MethodName: "ListRestrictions",
+			Handler:    _AdminService_ListRestrictions_Handler,
 		},
 		{
 			MethodName: "SetRecordKeeping",

@@ -10,6 +10,8 @@ import (
 	chatpb "example.com/chat/rpc/chatpb"
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
+	durationpb "google.golang.org/protobuf/types/known/durationpb"
+	fieldmaskpb "google.golang.org/protobuf/types/known/fieldmaskpb"
 	timestamppb "google.golang.org/protobuf/types/known/timestamppb"
 	reflect "reflect"
 	sync "sync"
@@ -221,8 +223,9 @@ type EnsureRoomRequest struct {
 	// Custom data, at most 4,096 bytes, which members can read but not change. If
 	// it is not set, the room keeps its data.
 	Data *string `protobuf:"bytes,4,opt,name=data,proto3,oneof" json:"data,omitempty"`
-	// Replaces all rules if it is set. Here, the default of Rules.invite is
-	// NOBODY, so that only the application adds members.
+	// Replaces the rules that rules_mask names, or without a mask all rules if it
+	// is set. Here, the default of Rules.invite is NOBODY, so that only the
+	// application adds members.
 	Rules *chatpb.Rules `protobuf:"bytes,5,opt,name=rules,proto3" json:"rules,omitempty"`
 	// At most 100 users, who become members without an invitation. Banned and
 	// deleted users are skipped. Other members stay, unless remove_others is set.
@@ -250,7 +253,23 @@ type EnsureRoomRequest struct {
 	Archived *bool `protobuf:"varint,11,opt,name=archived,proto3,oneof" json:"archived,omitempty"`
 	// Makes the room keep the earlier versions of its messages. False changes
 	// nothing; see AdminService.SetRecordKeeping.
-	KeepVersions  bool `protobuf:"varint,12,opt,name=keep_versions,json=keepVersions,proto3" json:"keep_versions,omitempty"`
+	KeepVersions bool `protobuf:"varint,12,opt,name=keep_versions,json=keepVersions,proto3" json:"keep_versions,omitempty"`
+	// The rules to change, such as "slow_mode". It works like
+	// raftchat.v1.UpdateRoomRequest.rules_mask.
+	RulesMask *fieldmaskpb.FieldMask `protobuf:"bytes,70,opt,name=rules_mask,json=rulesMask,proto3" json:"rules_mask,omitempty"`
+	// The cluster deletes the room when it and its threads have had no message
+	// for this time, counted from this call at the earliest. It is at least a
+	// minute, and the deletion can be a minute late. 0 keeps the room. If the
+	// field is not set, the room keeps its value.
+	//
+	// A legal hold defers the deletion, sinks still receive all messages, and
+	// reports keep their copies. After 30 more days, the cluster forgets who was
+	// a member. A subscription that resumes from before the deletion then misses
+	// that event.
+	DeleteAfter *durationpb.Duration `protobuf:"bytes,71,opt,name=delete_after,json=deleteAfter,proto3" json:"delete_after,omitempty"`
+	// Fail with NO_SUCH_ROOM instead of creating the room, for example to archive
+	// a room that may have been deleted.
+	MustExist     bool `protobuf:"varint,72,opt,name=must_exist,json=mustExist,proto3" json:"must_exist,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -365,6 +384,27 @@ func (x *EnsureRoomRequest) GetArchived() bool {
 func (x *EnsureRoomRequest) GetKeepVersions() bool {
 	if x != nil {
 		return x.KeepVersions
+	}
+	return false
+}
+
+func (x *EnsureRoomRequest) GetRulesMask() *fieldmaskpb.FieldMask {
+	if x != nil {
+		return x.RulesMask
+	}
+	return nil
+}
+
+func (x *EnsureRoomRequest) GetDeleteAfter() *durationpb.Duration {
+	if x != nil {
+		return x.DeleteAfter
+	}
+	return nil
+}
+
+func (x *EnsureRoomRequest) GetMustExist() bool {
+	if x != nil {
+		return x.MustExist
 	}
 	return false
 }
@@ -1611,7 +1651,10 @@ type ImportedRoomDetails struct {
 	// See AdminService.SetRecordKeeping.
 	KeepsVersions bool `protobuf:"varint,8,opt,name=keeps_versions,json=keepsVersions,proto3" json:"keeps_versions,omitempty"`
 	// It implies keeps_versions.
-	LegalHold     bool `protobuf:"varint,9,opt,name=legal_hold,json=legalHold,proto3" json:"legal_hold,omitempty"`
+	LegalHold bool `protobuf:"varint,9,opt,name=legal_hold,json=legalHold,proto3" json:"legal_hold,omitempty"`
+	// See EnsureRoomRequest.delete_after. It needs room_key, and counts from the
+	// import.
+	DeleteAfter   *durationpb.Duration `protobuf:"bytes,70,opt,name=delete_after,json=deleteAfter,proto3" json:"delete_after,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1709,6 +1752,13 @@ func (x *ImportedRoomDetails) GetLegalHold() bool {
 	return false
 }
 
+func (x *ImportedRoomDetails) GetDeleteAfter() *durationpb.Duration {
+	if x != nil {
+		return x.DeleteAfter
+	}
+	return nil
+}
+
 // ImportedMembership is the role of a user in a room, or the state of a member
 // who follows one of its threads. It applies only once, and only until the room
 // has a message that was not imported. So a second import undoes no removal, no
@@ -1718,7 +1768,7 @@ type ImportedMembership struct {
 	// The name of the user.
 	User string `protobuf:"bytes,1,opt,name=user,proto3" json:"user,omitempty"`
 	// BANNED, or a role from INVITED to OWNER. In a direct room, it is MEMBER. It
-	// is not set with thread_root, and may be omitted with hidden.
+	// is not set with thread_root, and may be omitted with hidden or mute.
 	Role chatpb.MemberRole `protobuf:"varint,2,opt,name=role,proto3,enum=raftchat.v1.MemberRole" json:"role,omitempty"`
 	// For BANNED and READER, the lowest role that may lift the restriction:
 	// MODERATOR or OWNER. NOBODY and UNSPECIFIED leave that to operators.
@@ -1743,7 +1793,13 @@ type ImportedMembership struct {
 	Archived bool `protobuf:"varint,10,opt,name=archived,proto3" json:"archived,omitempty"`
 	// The IDs of up to 1,000 messages of the room or its threads that the user
 	// has hidden.
-	Hidden        []string `protobuf:"bytes,11,rep,name=hidden,proto3" json:"hidden,omitempty"`
+	Hidden []string `protobuf:"bytes,11,rep,name=hidden,proto3" json:"hidden,omitempty"`
+	// The user's mute in the room, in a membership without a role. Only end_time,
+	// reason, create_time and restricted_by count. It also applies to a room with
+	// new messages.
+	Mute *chatpb.Restriction `protobuf:"bytes,70,opt,name=mute,proto3" json:"mute,omitempty"`
+	// The end and the reason of the role BANNED, as for mute.
+	Ban           *chatpb.Restriction `protobuf:"bytes,71,opt,name=ban,proto3" json:"ban,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1855,6 +1911,20 @@ func (x *ImportedMembership) GetHidden() []string {
 	return nil
 }
 
+func (x *ImportedMembership) GetMute() *chatpb.Restriction {
+	if x != nil {
+		return x.Mute
+	}
+	return nil
+}
+
+func (x *ImportedMembership) GetBan() *chatpb.Restriction {
+	if x != nil {
+		return x.Ban
+	}
+	return nil
+}
+
 // ImportedUser is an account of another cluster. Most fields are those of
 // raftchat.v1.Account.
 type ImportedUser struct {
@@ -1893,7 +1963,12 @@ type ImportedUser struct {
 	Blocked []string `protobuf:"bytes,15,rep,name=blocked,proto3" json:"blocked,omitempty"`
 	// See raftchat.v1.GetOwnAccountResponse.storage_key. With it, the user can
 	// still read the drafts on their devices.
-	StorageKey    []byte `protobuf:"bytes,16,opt,name=storage_key,json=storageKey,proto3" json:"storage_key,omitempty"`
+	StorageKey []byte `protobuf:"bytes,16,opt,name=storage_key,json=storageKey,proto3" json:"storage_key,omitempty"`
+	// The user's mute everywhere; see ImportedMembership.mute. It also applies to
+	// an existing account, but only once.
+	Mute *chatpb.Restriction `protobuf:"bytes,70,opt,name=mute,proto3" json:"mute,omitempty"`
+	// The end and the reason of disabled.
+	Ban           *chatpb.Restriction `protobuf:"bytes,71,opt,name=ban,proto3" json:"ban,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2036,6 +2111,20 @@ func (x *ImportedUser) GetBlocked() []string {
 func (x *ImportedUser) GetStorageKey() []byte {
 	if x != nil {
 		return x.StorageKey
+	}
+	return nil
+}
+
+func (x *ImportedUser) GetMute() *chatpb.Restriction {
+	if x != nil {
+		return x.Mute
+	}
+	return nil
+}
+
+func (x *ImportedUser) GetBan() *chatpb.Restriction {
+	if x != nil {
+		return x.Ban
 	}
 	return nil
 }
@@ -2941,7 +3030,7 @@ var File_raftchat_admin_v1_host_proto protoreflect.FileDescriptor
 
 const file_raftchat_admin_v1_host_proto_rawDesc = "" +
 	"\n" +
-	"\x1craftchat/admin/v1/host.proto\x12\x11raftchat.admin.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x19raftchat/v1/account.proto\x1a\x19raftchat/v1/message.proto\x1a\x18raftchat/v1/method.proto\x1a\x19raftchat/v1/profile.proto\x1a\x16raftchat/v1/room.proto\"\xd8\x01\n" +
+	"\x1craftchat/admin/v1/host.proto\x12\x11raftchat.admin.v1\x1a\x1egoogle/protobuf/duration.proto\x1a google/protobuf/field_mask.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x19raftchat/v1/account.proto\x1a\x19raftchat/v1/message.proto\x1a\x18raftchat/v1/method.proto\x1a\x19raftchat/v1/profile.proto\x1a\x16raftchat/v1/room.proto\"\xd8\x01\n" +
 	"\x11EnsureUserRequest\x12!\n" +
 	"\foperation_id\x18\x01 \x01(\tR\voperationId\x12\x12\n" +
 	"\x04user\x18\x02 \x01(\tR\x04user\x12!\n" +
@@ -2951,7 +3040,7 @@ const file_raftchat_admin_v1_host_proto_rawDesc = "" +
 	"\x04data\x18\x05 \x01(\tH\x00R\x04data\x88\x01\x01\x12(\n" +
 	"\x10clear_avatar_uri\x18\x06 \x01(\bR\x0eclearAvatarUriB\a\n" +
 	"\x05_data\"\x14\n" +
-	"\x12EnsureUserResponse\"\xcf\x03\n" +
+	"\x12EnsureUserResponse\"\xe7\x04\n" +
 	"\x11EnsureRoomRequest\x12!\n" +
 	"\foperation_id\x18\x01 \x01(\tR\voperationId\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12&\n" +
@@ -2966,7 +3055,12 @@ const file_raftchat_admin_v1_host_proto_rawDesc = "" +
 	"avatar_uri\x18\n" +
 	" \x01(\tH\x03R\tavatarUri\x88\x01\x01\x12\x1f\n" +
 	"\barchived\x18\v \x01(\bH\x04R\barchived\x88\x01\x01\x12#\n" +
-	"\rkeep_versions\x18\f \x01(\bR\fkeepVersionsB\x0f\n" +
+	"\rkeep_versions\x18\f \x01(\bR\fkeepVersions\x129\n" +
+	"\n" +
+	"rules_mask\x18F \x01(\v2\x1a.google.protobuf.FieldMaskR\trulesMask\x12<\n" +
+	"\fdelete_after\x18G \x01(\v2\x19.google.protobuf.DurationR\vdeleteAfter\x12\x1d\n" +
+	"\n" +
+	"must_exist\x18H \x01(\bR\tmustExistB\x0f\n" +
 	"\r_display_nameB\a\n" +
 	"\x05_dataB\b\n" +
 	"\x06_topicB\r\n" +
@@ -3057,7 +3151,7 @@ const file_raftchat_admin_v1_host_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a@\n" +
 	"\x12UserSourceIdsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xe2\x02\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xa0\x03\n" +
 	"\x13ImportedRoomDetails\x12(\n" +
 	"\x05rules\x18\x01 \x01(\v2\x12.raftchat.v1.RulesR\x05rules\x12\x1d\n" +
 	"\n" +
@@ -3070,7 +3164,8 @@ const file_raftchat_admin_v1_host_proto_rawDesc = "" +
 	"\barchived\x18\a \x01(\bR\barchived\x12%\n" +
 	"\x0ekeeps_versions\x18\b \x01(\bR\rkeepsVersions\x12\x1d\n" +
 	"\n" +
-	"legal_hold\x18\t \x01(\bR\tlegalHold\"\xec\x03\n" +
+	"legal_hold\x18\t \x01(\bR\tlegalHold\x12<\n" +
+	"\fdelete_after\x18F \x01(\v2\x19.google.protobuf.DurationR\vdeleteAfter\"\xc6\x04\n" +
 	"\x12ImportedMembership\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12+\n" +
 	"\x04role\x18\x02 \x01(\x0e2\x17.raftchat.v1.MemberRoleR\x04role\x12<\n" +
@@ -3084,7 +3179,9 @@ const file_raftchat_admin_v1_host_proto_rawDesc = "" +
 	"\x15notification_settings\x18\t \x01(\v2!.raftchat.v1.NotificationSettingsR\x14notificationSettings\x12\x1a\n" +
 	"\barchived\x18\n" +
 	" \x01(\bR\barchived\x12\x16\n" +
-	"\x06hidden\x18\v \x03(\tR\x06hidden\"\xdb\x04\n" +
+	"\x06hidden\x18\v \x03(\tR\x06hidden\x12,\n" +
+	"\x04mute\x18F \x01(\v2\x18.raftchat.v1.RestrictionR\x04mute\x12*\n" +
+	"\x03ban\x18G \x01(\v2\x18.raftchat.v1.RestrictionR\x03ban\"\xb5\x05\n" +
 	"\fImportedUser\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1b\n" +
 	"\tsource_id\x18\x02 \x01(\tR\bsourceId\x12\x18\n" +
@@ -3106,7 +3203,9 @@ const file_raftchat_admin_v1_host_proto_rawDesc = "" +
 	"login_time\x18\x0e \x01(\v2\x1a.google.protobuf.TimestampR\tloginTime\x12\x18\n" +
 	"\ablocked\x18\x0f \x03(\tR\ablocked\x12$\n" +
 	"\vstorage_key\x18\x10 \x01(\fB\x03\x80\x01\x01R\n" +
-	"storageKey\"\xf4\x05\n" +
+	"storageKey\x12,\n" +
+	"\x04mute\x18F \x01(\v2\x18.raftchat.v1.RestrictionR\x04mute\x12*\n" +
+	"\x03ban\x18G \x01(\v2\x18.raftchat.v1.RestrictionR\x03ban\"\xf4\x05\n" +
 	"\x0fImportedMessage\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
 	"\x06sender\x18\x02 \x01(\tR\x06sender\x12;\n" +
@@ -3264,98 +3363,108 @@ var file_raftchat_admin_v1_host_proto_goTypes = []any{
 	nil,                                 // 37: raftchat.admin.v1.ImportMessagesRequest.DisplayNamesEntry
 	nil,                                 // 38: raftchat.admin.v1.ImportMessagesRequest.UserSourceIdsEntry
 	(*chatpb.Rules)(nil),                // 39: raftchat.v1.Rules
-	(*chatpb.Room)(nil),                 // 40: raftchat.v1.Room
-	(*chatpb.SendRequest)(nil),          // 41: raftchat.v1.SendRequest
-	(*chatpb.Receipt)(nil),              // 42: raftchat.v1.Receipt
-	(*chatpb.AppendMessageRequest)(nil), // 43: raftchat.v1.AppendMessageRequest
-	(*chatpb.UpdateMessageRequest)(nil), // 44: raftchat.v1.UpdateMessageRequest
-	(*chatpb.ListMessagesRequest)(nil),  // 45: raftchat.v1.ListMessagesRequest
-	(*chatpb.ListMessagesResponse)(nil), // 46: raftchat.v1.ListMessagesResponse
-	(*chatpb.Attachment)(nil),           // 47: raftchat.v1.Attachment
-	(*timestamppb.Timestamp)(nil),       // 48: google.protobuf.Timestamp
-	(chatpb.MemberRole)(0),              // 49: raftchat.v1.MemberRole
-	(*chatpb.NotificationSettings)(nil), // 50: raftchat.v1.NotificationSettings
-	(chatpb.AccountKind)(0),             // 51: raftchat.v1.AccountKind
-	(*chatpb.Privacy)(nil),              // 52: raftchat.v1.Privacy
+	(*fieldmaskpb.FieldMask)(nil),       // 40: google.protobuf.FieldMask
+	(*durationpb.Duration)(nil),         // 41: google.protobuf.Duration
+	(*chatpb.Room)(nil),                 // 42: raftchat.v1.Room
+	(*chatpb.SendRequest)(nil),          // 43: raftchat.v1.SendRequest
+	(*chatpb.Receipt)(nil),              // 44: raftchat.v1.Receipt
+	(*chatpb.AppendMessageRequest)(nil), // 45: raftchat.v1.AppendMessageRequest
+	(*chatpb.UpdateMessageRequest)(nil), // 46: raftchat.v1.UpdateMessageRequest
+	(*chatpb.ListMessagesRequest)(nil),  // 47: raftchat.v1.ListMessagesRequest
+	(*chatpb.ListMessagesResponse)(nil), // 48: raftchat.v1.ListMessagesResponse
+	(*chatpb.Attachment)(nil),           // 49: raftchat.v1.Attachment
+	(*timestamppb.Timestamp)(nil),       // 50: google.protobuf.Timestamp
+	(chatpb.MemberRole)(0),              // 51: raftchat.v1.MemberRole
+	(*chatpb.NotificationSettings)(nil), // 52: raftchat.v1.NotificationSettings
+	(*chatpb.Restriction)(nil),          // 53: raftchat.v1.Restriction
+	(chatpb.AccountKind)(0),             // 54: raftchat.v1.AccountKind
+	(*chatpb.Privacy)(nil),              // 55: raftchat.v1.Privacy
 }
 var file_raftchat_admin_v1_host_proto_depIdxs = []int32{
 	39, // 0: raftchat.admin.v1.EnsureRoomRequest.rules:type_name -> raftchat.v1.Rules
-	40, // 1: raftchat.admin.v1.EnsureRoomResponse.room:type_name -> raftchat.v1.Room
-	40, // 2: raftchat.admin.v1.FindRoomResponse.room:type_name -> raftchat.v1.Room
-	41, // 3: raftchat.admin.v1.PostRequest.message:type_name -> raftchat.v1.SendRequest
-	42, // 4: raftchat.admin.v1.PostResponse.receipt:type_name -> raftchat.v1.Receipt
-	43, // 5: raftchat.admin.v1.AppendPostRequest.append:type_name -> raftchat.v1.AppendMessageRequest
-	44, // 6: raftchat.admin.v1.UpdatePostRequest.update:type_name -> raftchat.v1.UpdateMessageRequest
-	45, // 7: raftchat.admin.v1.ReadMessagesRequest.query:type_name -> raftchat.v1.ListMessagesRequest
-	46, // 8: raftchat.admin.v1.ReadMessagesResponse.page:type_name -> raftchat.v1.ListMessagesResponse
-	19, // 9: raftchat.admin.v1.ReadVersionsResponse.versions:type_name -> raftchat.admin.v1.MessageVersion
-	47, // 10: raftchat.admin.v1.MessageVersion.attachments:type_name -> raftchat.v1.Attachment
-	48, // 11: raftchat.admin.v1.MessageVersion.create_time:type_name -> google.protobuf.Timestamp
-	48, // 12: raftchat.admin.v1.MessageVersion.replace_time:type_name -> google.protobuf.Timestamp
-	47, // 13: raftchat.admin.v1.ReadFileResponse.attachment:type_name -> raftchat.v1.Attachment
-	26, // 14: raftchat.admin.v1.ImportMessagesRequest.messages:type_name -> raftchat.admin.v1.ImportedMessage
-	37, // 15: raftchat.admin.v1.ImportMessagesRequest.display_names:type_name -> raftchat.admin.v1.ImportMessagesRequest.DisplayNamesEntry
-	38, // 16: raftchat.admin.v1.ImportMessagesRequest.user_source_ids:type_name -> raftchat.admin.v1.ImportMessagesRequest.UserSourceIdsEntry
-	23, // 17: raftchat.admin.v1.ImportMessagesRequest.details:type_name -> raftchat.admin.v1.ImportedRoomDetails
-	24, // 18: raftchat.admin.v1.ImportMessagesRequest.memberships:type_name -> raftchat.admin.v1.ImportedMembership
-	25, // 19: raftchat.admin.v1.ImportMessagesRequest.users:type_name -> raftchat.admin.v1.ImportedUser
-	48, // 20: raftchat.admin.v1.ImportMessagesRequest.export_time:type_name -> google.protobuf.Timestamp
-	39, // 21: raftchat.admin.v1.ImportedRoomDetails.rules:type_name -> raftchat.v1.Rules
-	48, // 22: raftchat.admin.v1.ImportedRoomDetails.create_time:type_name -> google.protobuf.Timestamp
-	49, // 23: raftchat.admin.v1.ImportedMembership.role:type_name -> raftchat.v1.MemberRole
-	49, // 24: raftchat.admin.v1.ImportedMembership.restricted_by:type_name -> raftchat.v1.MemberRole
-	48, // 25: raftchat.admin.v1.ImportedMembership.first_visible_time:type_name -> google.protobuf.Timestamp
-	50, // 26: raftchat.admin.v1.ImportedMembership.notification_settings:type_name -> raftchat.v1.NotificationSettings
-	51, // 27: raftchat.admin.v1.ImportedUser.kind:type_name -> raftchat.v1.AccountKind
-	52, // 28: raftchat.admin.v1.ImportedUser.privacy:type_name -> raftchat.v1.Privacy
-	48, // 29: raftchat.admin.v1.ImportedUser.create_time:type_name -> google.protobuf.Timestamp
-	48, // 30: raftchat.admin.v1.ImportedUser.login_time:type_name -> google.protobuf.Timestamp
-	48, // 31: raftchat.admin.v1.ImportedMessage.create_time:type_name -> google.protobuf.Timestamp
-	48, // 32: raftchat.admin.v1.ImportedMessage.update_time:type_name -> google.protobuf.Timestamp
-	27, // 33: raftchat.admin.v1.ImportedMessage.reactions:type_name -> raftchat.admin.v1.ImportedReaction
-	47, // 34: raftchat.admin.v1.ImportedMessage.attachments:type_name -> raftchat.v1.Attachment
-	19, // 35: raftchat.admin.v1.ImportedMessage.versions:type_name -> raftchat.admin.v1.MessageVersion
-	29, // 36: raftchat.admin.v1.ImportMessagesResponse.notes:type_name -> raftchat.admin.v1.ImportNote
-	0,  // 37: raftchat.admin.v1.ImportNote.kind:type_name -> raftchat.admin.v1.ImportNoteKind
-	47, // 38: raftchat.admin.v1.ImportFileResponse.attachment:type_name -> raftchat.v1.Attachment
-	34, // 39: raftchat.admin.v1.ExportRoomsResponse.records:type_name -> raftchat.admin.v1.ExportedRecord
-	22, // 40: raftchat.admin.v1.ExportedRecord.room:type_name -> raftchat.admin.v1.ImportMessagesRequest
-	26, // 41: raftchat.admin.v1.ExportedRecord.message:type_name -> raftchat.admin.v1.ImportedMessage
-	24, // 42: raftchat.admin.v1.ExportedRecord.membership:type_name -> raftchat.admin.v1.ImportedMembership
-	25, // 43: raftchat.admin.v1.ExportUsersResponse.users:type_name -> raftchat.admin.v1.ImportedUser
-	1,  // 44: raftchat.admin.v1.HostService.EnsureUser:input_type -> raftchat.admin.v1.EnsureUserRequest
-	3,  // 45: raftchat.admin.v1.HostService.EnsureRoom:input_type -> raftchat.admin.v1.EnsureRoomRequest
-	5,  // 46: raftchat.admin.v1.HostService.FindRoom:input_type -> raftchat.admin.v1.FindRoomRequest
-	7,  // 47: raftchat.admin.v1.HostService.RemoveMembers:input_type -> raftchat.admin.v1.RemoveMembersRequest
-	9,  // 48: raftchat.admin.v1.HostService.Post:input_type -> raftchat.admin.v1.PostRequest
-	11, // 49: raftchat.admin.v1.HostService.AppendPost:input_type -> raftchat.admin.v1.AppendPostRequest
-	13, // 50: raftchat.admin.v1.HostService.UpdatePost:input_type -> raftchat.admin.v1.UpdatePostRequest
-	15, // 51: raftchat.admin.v1.HostService.ReadMessages:input_type -> raftchat.admin.v1.ReadMessagesRequest
-	17, // 52: raftchat.admin.v1.HostService.ReadVersions:input_type -> raftchat.admin.v1.ReadVersionsRequest
-	20, // 53: raftchat.admin.v1.HostService.ReadFile:input_type -> raftchat.admin.v1.ReadFileRequest
-	22, // 54: raftchat.admin.v1.HostService.ImportMessages:input_type -> raftchat.admin.v1.ImportMessagesRequest
-	30, // 55: raftchat.admin.v1.HostService.ImportFile:input_type -> raftchat.admin.v1.ImportFileRequest
-	32, // 56: raftchat.admin.v1.HostService.ExportRooms:input_type -> raftchat.admin.v1.ExportRoomsRequest
-	35, // 57: raftchat.admin.v1.HostService.ExportUsers:input_type -> raftchat.admin.v1.ExportUsersRequest
-	2,  // 58: raftchat.admin.v1.HostService.EnsureUser:output_type -> raftchat.admin.v1.EnsureUserResponse
-	4,  // 59: raftchat.admin.v1.HostService.EnsureRoom:output_type -> raftchat.admin.v1.EnsureRoomResponse
-	6,  // 60: raftchat.admin.v1.HostService.FindRoom:output_type -> raftchat.admin.v1.FindRoomResponse
-	8,  // 61: raftchat.admin.v1.HostService.RemoveMembers:output_type -> raftchat.admin.v1.RemoveMembersResponse
-	10, // 62: raftchat.admin.v1.HostService.Post:output_type -> raftchat.admin.v1.PostResponse
-	12, // 63: raftchat.admin.v1.HostService.AppendPost:output_type -> raftchat.admin.v1.AppendPostResponse
-	14, // 64: raftchat.admin.v1.HostService.UpdatePost:output_type -> raftchat.admin.v1.UpdatePostResponse
-	16, // 65: raftchat.admin.v1.HostService.ReadMessages:output_type -> raftchat.admin.v1.ReadMessagesResponse
-	18, // 66: raftchat.admin.v1.HostService.ReadVersions:output_type -> raftchat.admin.v1.ReadVersionsResponse
-	21, // 67: raftchat.admin.v1.HostService.ReadFile:output_type -> raftchat.admin.v1.ReadFileResponse
-	28, // 68: raftchat.admin.v1.HostService.ImportMessages:output_type -> raftchat.admin.v1.ImportMessagesResponse
-	31, // 69: raftchat.admin.v1.HostService.ImportFile:output_type -> raftchat.admin.v1.ImportFileResponse
-	33, // 70: raftchat.admin.v1.HostService.ExportRooms:output_type -> raftchat.admin.v1.ExportRoomsResponse
-	36, // 71: raftchat.admin.v1.HostService.ExportUsers:output_type -> raftchat.admin.v1.ExportUsersResponse
-	58, // [58:72] is the sub-list for method output_type
-	44, // [44:58] is the sub-list for method input_type
-	44, // [44:44] is the sub-list for extension type_name
-	44, // [44:44] is the sub-list for extension extendee
-	0,  // [0:44] is the sub-list for field type_name
+	40, // 1: raftchat.admin.v1.EnsureRoomRequest.rules_mask:type_name -> google.protobuf.FieldMask
+	41, // 2: raftchat.admin.v1.EnsureRoomRequest.delete_after:type_name -> google.protobuf.Duration
+	42, // 3: raftchat.admin.v1.EnsureRoomResponse.room:type_name -> raftchat.v1.Room
+	42, // 4: raftchat.admin.v1.FindRoomResponse.room:type_name -> raftchat.v1.Room
+	43, // 5: raftchat.admin.v1.PostRequest.message:type_name -> raftchat.v1.SendRequest
+	44, // 6: raftchat.admin.v1.PostResponse.receipt:type_name -> raftchat.v1.Receipt
+	45, // 7: raftchat.admin.v1.AppendPostRequest.append:type_name -> raftchat.v1.AppendMessageRequest
+	46, // 8: raftchat.admin.v1.UpdatePostRequest.update:type_name -> raftchat.v1.UpdateMessageRequest
+	47, // 9: raftchat.admin.v1.ReadMessagesRequest.query:type_name -> raftchat.v1.ListMessagesRequest
+	48, // 10: raftchat.admin.v1.ReadMessagesResponse.page:type_name -> raftchat.v1.ListMessagesResponse
+	19, // 11: raftchat.admin.v1.ReadVersionsResponse.versions:type_name -> raftchat.admin.v1.MessageVersion
+	49, // 12: raftchat.admin.v1.MessageVersion.attachments:type_name -> raftchat.v1.Attachment
+	50, // 13: raftchat.admin.v1.MessageVersion.create_time:type_name -> google.protobuf.Timestamp
+	50, // 14: raftchat.admin.v1.MessageVersion.replace_time:type_name -> google.protobuf.Timestamp
+	49, // 15: raftchat.admin.v1.ReadFileResponse.attachment:type_name -> raftchat.v1.Attachment
+	26, // 16: raftchat.admin.v1.ImportMessagesRequest.messages:type_name -> raftchat.admin.v1.ImportedMessage
+	37, // 17: raftchat.admin.v1.ImportMessagesRequest.display_names:type_name -> raftchat.admin.v1.ImportMessagesRequest.DisplayNamesEntry
+	38, // 18: raftchat.admin.v1.ImportMessagesRequest.user_source_ids:type_name -> raftchat.admin.v1.ImportMessagesRequest.UserSourceIdsEntry
+	23, // 19: raftchat.admin.v1.ImportMessagesRequest.details:type_name -> raftchat.admin.v1.ImportedRoomDetails
+	24, // 20: raftchat.admin.v1.ImportMessagesRequest.memberships:type_name -> raftchat.admin.v1.ImportedMembership
+	25, // 21: raftchat.admin.v1.ImportMessagesRequest.users:type_name -> raftchat.admin.v1.ImportedUser
+	50, // 22: raftchat.admin.v1.ImportMessagesRequest.export_time:type_name -> google.protobuf.Timestamp
+	39, // 23: raftchat.admin.v1.ImportedRoomDetails.rules:type_name -> raftchat.v1.Rules
+	50, // 24: raftchat.admin.v1.ImportedRoomDetails.create_time:type_name -> google.protobuf.Timestamp
+	41, // 25: raftchat.admin.v1.ImportedRoomDetails.delete_after:type_name -> google.protobuf.Duration
+	51, // 26: raftchat.admin.v1.ImportedMembership.role:type_name -> raftchat.v1.MemberRole
+	51, // 27: raftchat.admin.v1.ImportedMembership.restricted_by:type_name -> raftchat.v1.MemberRole
+	50, // 28: raftchat.admin.v1.ImportedMembership.first_visible_time:type_name -> google.protobuf.Timestamp
+	52, // 29: raftchat.admin.v1.ImportedMembership.notification_settings:type_name -> raftchat.v1.NotificationSettings
+	53, // 30: raftchat.admin.v1.ImportedMembership.mute:type_name -> raftchat.v1.Restriction
+	53, // 31: raftchat.admin.v1.ImportedMembership.ban:type_name -> raftchat.v1.Restriction
+	54, // 32: raftchat.admin.v1.ImportedUser.kind:type_name -> raftchat.v1.AccountKind
+	55, // 33: raftchat.admin.v1.ImportedUser.privacy:type_name -> raftchat.v1.Privacy
+	50, // 34: raftchat.admin.v1.ImportedUser.create_time:type_name -> google.protobuf.Timestamp
+	50, // 35: raftchat.admin.v1.ImportedUser.login_time:type_name -> google.protobuf.Timestamp
+	53, // 36: raftchat.admin.v1.ImportedUser.mute:type_name -> raftchat.v1.Restriction
+	53, // 37: raftchat.admin.v1.ImportedUser.ban:type_name -> raftchat.v1.Restriction
+	50, // 38: raftchat.admin.v1.ImportedMessage.create_time:type_name -> google.protobuf.Timestamp
+	50, // 39: raftchat.admin.v1.ImportedMessage.update_time:type_name -> google.protobuf.Timestamp
+	27, // 40: raftchat.admin.v1.ImportedMessage.reactions:type_name -> raftchat.admin.v1.ImportedReaction
+	49, // 41: raftchat.admin.v1.ImportedMessage.attachments:type_name -> raftchat.v1.Attachment
+	19, // 42: raftchat.admin.v1.ImportedMessage.versions:type_name -> raftchat.admin.v1.MessageVersion
+	29, // 43: raftchat.admin.v1.ImportMessagesResponse.notes:type_name -> raftchat.admin.v1.ImportNote
+	0,  // 44: raftchat.admin.v1.ImportNote.kind:type_name -> raftchat.admin.v1.ImportNoteKind
+	49, // 45: raftchat.admin.v1.ImportFileResponse.attachment:type_name -> raftchat.v1.Attachment
+	34, // 46: raftchat.admin.v1.ExportRoomsResponse.records:type_name -> raftchat.admin.v1.ExportedRecord
+	22, // 47: raftchat.admin.v1.ExportedRecord.room:type_name -> raftchat.admin.v1.ImportMessagesRequest
+	26, // 48: raftchat.admin.v1.ExportedRecord.message:type_name -> raftchat.admin.v1.ImportedMessage
+	24, // 49: raftchat.admin.v1.ExportedRecord.membership:type_name -> raftchat.admin.v1.ImportedMembership
+	25, // 50: raftchat.admin.v1.ExportUsersResponse.users:type_name -> raftchat.admin.v1.ImportedUser
+	1,  // 51: raftchat.admin.v1.HostService.EnsureUser:input_type -> raftchat.admin.v1.EnsureUserRequest
+	3,  // 52: raftchat.admin.v1.HostService.EnsureRoom:input_type -> raftchat.admin.v1.EnsureRoomRequest
+	5,  // 53: raftchat.admin.v1.HostService.FindRoom:input_type -> raftchat.admin.v1.FindRoomRequest
+	7,  // 54: raftchat.admin.v1.HostService.RemoveMembers:input_type -> raftchat.admin.v1.RemoveMembersRequest
+	9,  // 55: raftchat.admin.v1.HostService.Post:input_type -> raftchat.admin.v1.PostRequest
+	11, // 56: raftchat.admin.v1.HostService.AppendPost:input_type -> raftchat.admin.v1.AppendPostRequest
+	13, // 57: raftchat.admin.v1.HostService.UpdatePost:input_type -> raftchat.admin.v1.UpdatePostRequest
+	15, // 58: raftchat.admin.v1.HostService.ReadMessages:input_type -> raftchat.admin.v1.ReadMessagesRequest
+	17, // 59: raftchat.admin.v1.HostService.ReadVersions:input_type -> raftchat.admin.v1.ReadVersionsRequest
+	20, // 60: raftchat.admin.v1.HostService.ReadFile:input_type -> raftchat.admin.v1.ReadFileRequest
+	22, // 61: raftchat.admin.v1.HostService.ImportMessages:input_type -> raftchat.admin.v1.ImportMessagesRequest
+	30, // 62: raftchat.admin.v1.HostService.ImportFile:input_type -> raftchat.admin.v1.ImportFileRequest
+	32, // 63: raftchat.admin.v1.HostService.ExportRooms:input_type -> raftchat.admin.v1.ExportRoomsRequest
+	35, // 64: raftchat.admin.v1.HostService.ExportUsers:input_type -> raftchat.admin.v1.ExportUsersRequest
+	2,  // 65: raftchat.admin.v1.HostService.EnsureUser:output_type -> raftchat.admin.v1.EnsureUserResponse
+	4,  // 66: raftchat.admin.v1.HostService.EnsureRoom:output_type -> raftchat.admin.v1.EnsureRoomResponse
+	6,  // 67: raftchat.admin.v1.HostService.FindRoom:output_type -> raftchat.admin.v1.FindRoomResponse
+	8,  // 68: raftchat.admin.v1.HostService.RemoveMembers:output_type -> raftchat.admin.v1.RemoveMembersResponse
+	10, // 69: raftchat.admin.v1.HostService.Post:output_type -> raftchat.admin.v1.PostResponse
+	12, // 70: raftchat.admin.v1.HostService.AppendPost:output_type -> raftchat.admin.v1.AppendPostResponse
+	14, // 71: raftchat.admin.v1.HostService.UpdatePost:output_type -> raftchat.admin.v1.UpdatePostResponse
+	16, // 72: raftchat.admin.v1.HostService.ReadMessages:output_type -> raftchat.admin.v1.ReadMessagesResponse
+	18, // 73: raftchat.admin.v1.HostService.ReadVersions:output_type -> raftchat.admin.v1.ReadVersionsResponse
+	21, // 74: raftchat.admin.v1.HostService.ReadFile:output_type -> raftchat.admin.v1.ReadFileResponse
+	28, // 75: raftchat.admin.v1.HostService.ImportMessages:output_type -> raftchat.admin.v1.ImportMessagesResponse
+	31, // 76: raftchat.admin.v1.HostService.ImportFile:output_type -> raftchat.admin.v1.ImportFileResponse
+	33, // 77: raftchat.admin.v1.HostService.ExportRooms:output_type -> raftchat.admin.v1.ExportRoomsResponse
+	36, // 78: raftchat.admin.v1.HostService.ExportUsers:output_type -> raftchat.admin.v1.ExportUsersResponse
+	65, // [65:79] is the sub-list for method output_type
+	51, // [51:65] is the sub-list for method input_type
+	51, // [51:51] is the sub-list for extension type_name
+	51, // [51:51] is the sub-list for extension extendee
+	0,  // [0:51] is the sub-list for field type_name
 }
 
 func init() { file_raftchat_admin_v1_host_proto_init() }

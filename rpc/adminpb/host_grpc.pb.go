@@ -82,14 +82,15 @@ type HostServiceClient interface {
 	// Reasons, after which the call has changed no room:
 	//
 	//   - NO_SUCH_USER (NOT_FOUND) names the unknown member.
+	//   - NO_SUCH_ROOM (NOT_FOUND) with must_exist.
 	//   - LIMIT (RESOURCE_EXHAUSTED) for remove_others or archived in a room with
 	//     more than 100 members.
 	//   - OPERATION_TOO_OLD (FAILED_PRECONDITION) if the call would change the
 	//     room, and has arrived after a call with a newer operation ID. This only
 	//     concerns a call that is at least a second late, and only if one of the
-	//     two has remove_others, if both have archived, or if the newer one may
-	//     have removed a user whom this call adds. Read your data again, and use a
-	//     new ID.
+	//     two has remove_others, if both have archived or delete_after, or if the
+	//     newer one may have removed a user whom this call adds. Read your data
+	//     again, and use a new ID.
 	//
 	// Retry: safe. Without an operation ID, a retry counts as a new call, and can
 	// undo a newer one.
@@ -106,9 +107,9 @@ type HostServiceClient interface {
 	//
 	// Retry: safe.
 	RemoveMembers(ctx context.Context, in *RemoveMembersRequest, opts ...grpc.CallOption) (*RemoveMembersResponse, error)
-	// Post sends a message to any room or thread. Rules, bans and the hooks of
-	// the application do not apply. A sender does not become a member, but the
-	// export and the erasure of its account include the message.
+	// Post sends a message to any room or thread. Rules, mutes, bans and the
+	// hooks of the application do not apply. A sender does not become a member,
+	// but the export and the erasure of its account include the message.
 	//
 	// Reasons: NO_SUCH_ROOM, NO_SUCH_USER, NO_SUCH_MESSAGE for reply_to or the
 	// root of a thread (NOT_FOUND).
@@ -417,14 +418,15 @@ type HostServiceServer interface {
 	// Reasons, after which the call has changed no room:
 	//
 	//   - NO_SUCH_USER (NOT_FOUND) names the unknown member.
+	//   - NO_SUCH_ROOM (NOT_FOUND) with must_exist.
 	//   - LIMIT (RESOURCE_EXHAUSTED) for remove_others or archived in a room with
 	//     more than 100 members.
 	//   - OPERATION_TOO_OLD (FAILED_PRECONDITION) if the call would change the
 	//     room, and has arrived after a call with a newer operation ID. This only
 	//     concerns a call that is at least a second late, and only if one of the
-	//     two has remove_others, if both have archived, or if the newer one may
-	//     have removed a user whom this call adds. Read your data again, and use a
-	//     new ID.
+	//     two has remove_others, if both have archived or delete_after, or if the
+	//     newer one may have removed a user whom this call adds. Read your data
+	//     again, and use a new ID.
 	//
 	// Retry: safe. Without an operation ID, a retry counts as a new call, and can
 	// undo a newer one.
@@ -441,9 +443,9 @@ type HostServiceServer interface {
 	//
 	// Retry: safe.
 	RemoveMembers(context.Context, *RemoveMembersRequest) (*RemoveMembersResponse, error)
-	// Post sends a message to any room or thread. Rules, bans and the hooks of
-	// the application do not apply. A sender does not become a member, but the
-	// export and the erasure of its account include the message.
+	// Post sends a message to any room or thread. Rules, mutes, bans and the
+	// hooks of the application do not apply. A sender does not become a member,
+	// but the export and the erasure of its account include the message.
 	//
 	// Reasons: NO_SUCH_ROOM, NO_SUCH_USER, NO_SUCH_MESSAGE for reply_to or the
 	// root of a thread (NOT_FOUND).

@@ -186,8 +186,11 @@ type Account struct {
 	DisplayNameFromHost bool `protobuf:"varint,11,opt,name=display_name_from_host,json=displayNameFromHost,proto3" json:"display_name_from_host,omitempty"`
 	// See display_name_from_host.
 	AvatarFromHost bool `protobuf:"varint,12,opt,name=avatar_from_host,json=avatarFromHost,proto3" json:"avatar_from_host,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// The mute that applies everywhere, or for operators the ban of a disabled
+	// account. Only set for the caller's own account, and for operators.
+	Restriction   *Restriction `protobuf:"bytes,70,opt,name=restriction,proto3" json:"restriction,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Account) Reset() {
@@ -302,6 +305,13 @@ func (x *Account) GetAvatarFromHost() bool {
 		return x.AvatarFromHost
 	}
 	return false
+}
+
+func (x *Account) GetRestriction() *Restriction {
+	if x != nil {
+		return x.Restriction
+	}
+	return nil
 }
 
 // Privacy contains the privacy settings of an account.
@@ -1236,6 +1246,7 @@ type ExportRecord struct {
 	//	*ExportRecord_HiddenMessage
 	//	*ExportRecord_BlockedUser
 	//	*ExportRecord_Report
+	//	*ExportRecord_Restriction
 	Kind          isExportRecord_Kind `protobuf_oneof:"kind"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1359,6 +1370,15 @@ func (x *ExportRecord) GetReport() *ExportedReport {
 	return nil
 }
 
+func (x *ExportRecord) GetRestriction() *Restriction {
+	if x != nil {
+		if x, ok := x.Kind.(*ExportRecord_Restriction); ok {
+			return x.Restriction
+		}
+	}
+	return nil
+}
+
 type isExportRecord_Kind interface {
 	isExportRecord_Kind()
 }
@@ -1415,6 +1435,12 @@ type ExportRecord_Report struct {
 	Report *ExportedReport `protobuf:"bytes,9,opt,name=report,proto3,oneof"`
 }
 
+type ExportRecord_Restriction struct {
+	// A mute or a ban of the user in a room. It follows the record of that
+	// room.
+	Restriction *Restriction `protobuf:"bytes,70,opt,name=restriction,proto3,oneof"`
+}
+
 func (*ExportRecord_Account) isExportRecord_Kind() {}
 
 func (*ExportRecord_Session) isExportRecord_Kind() {}
@@ -1432,6 +1458,8 @@ func (*ExportRecord_HiddenMessage) isExportRecord_Kind() {}
 func (*ExportRecord_BlockedUser) isExportRecord_Kind() {}
 
 func (*ExportRecord_Report) isExportRecord_Kind() {}
+
+func (*ExportRecord_Restriction) isExportRecord_Kind() {}
 
 // ExportedReactions contains the reactions of the user to one message.
 type ExportedReactions struct {
@@ -2745,7 +2773,7 @@ var File_raftchat_v1_account_proto protoreflect.FileDescriptor
 
 const file_raftchat_v1_account_proto_rawDesc = "" +
 	"\n" +
-	"\x19raftchat/v1/account.proto\x12\vraftchat.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x19raftchat/v1/message.proto\x1a\x18raftchat/v1/method.proto\x1a\x19raftchat/v1/profile.proto\x1a\x16raftchat/v1/room.proto\"\xe2\x03\n" +
+	"\x19raftchat/v1/account.proto\x12\vraftchat.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x19raftchat/v1/message.proto\x1a\x18raftchat/v1/method.proto\x1a\x19raftchat/v1/profile.proto\x1a\x16raftchat/v1/room.proto\"\x9e\x04\n" +
 	"\aAccount\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12;\n" +
 	"\vcreate_time\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\n" +
@@ -2763,7 +2791,8 @@ const file_raftchat_v1_account_proto_rawDesc = "" +
 	"name_is_id\x18\n" +
 	" \x01(\bR\bnameIsId\x123\n" +
 	"\x16display_name_from_host\x18\v \x01(\bR\x13displayNameFromHost\x12(\n" +
-	"\x10avatar_from_host\x18\f \x01(\bR\x0eavatarFromHost\"\x8a\x01\n" +
+	"\x10avatar_from_host\x18\f \x01(\bR\x0eavatarFromHost\x12:\n" +
+	"\vrestriction\x18F \x01(\v2\x18.raftchat.v1.RestrictionR\vrestriction\"\x8a\x01\n" +
 	"\aPrivacy\x12#\n" +
 	"\rhide_presence\x18\x01 \x01(\bR\fhidePresence\x12*\n" +
 	"\x11hide_read_markers\x18\x02 \x01(\bR\x0fhideReadMarkers\x12.\n" +
@@ -2821,7 +2850,7 @@ const file_raftchat_v1_account_proto_rawDesc = "" +
 	"page_token\x18\x01 \x01(\tR\tpageToken\"t\n" +
 	"\x15ExportAccountResponse\x123\n" +
 	"\arecords\x18\x01 \x03(\v2\x19.raftchat.v1.ExportRecordR\arecords\x12&\n" +
-	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\xf1\x03\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\xaf\x04\n" +
 	"\fExportRecord\x120\n" +
 	"\aaccount\x18\x01 \x01(\v2\x14.raftchat.v1.AccountH\x00R\aaccount\x120\n" +
 	"\asession\x18\x02 \x01(\v2\x14.raftchat.v1.SessionH\x00R\asession\x12'\n" +
@@ -2831,7 +2860,8 @@ const file_raftchat_v1_account_proto_rawDesc = "" +
 	"\rsaved_message\x18\x06 \x01(\v2\x16.raftchat.v1.MessageIdH\x00R\fsavedMessage\x12?\n" +
 	"\x0ehidden_message\x18\a \x01(\v2\x16.raftchat.v1.MessageIdH\x00R\rhiddenMessage\x12#\n" +
 	"\fblocked_user\x18\b \x01(\tH\x00R\vblockedUser\x125\n" +
-	"\x06report\x18\t \x01(\v2\x1b.raftchat.v1.ExportedReportH\x00R\x06reportB\x06\n" +
+	"\x06report\x18\t \x01(\v2\x1b.raftchat.v1.ExportedReportH\x00R\x06report\x12<\n" +
+	"\vrestriction\x18F \x01(\v2\x18.raftchat.v1.RestrictionH\x00R\vrestrictionB\x06\n" +
 	"\x04kind\"^\n" +
 	"\x11ExportedReactions\x125\n" +
 	"\n" +
@@ -3011,87 +3041,90 @@ var file_raftchat_v1_account_proto_goTypes = []any{
 	(*CancelOperationResponse)(nil),     // 44: raftchat.v1.CancelOperationResponse
 	(*timestamppb.Timestamp)(nil),       // 45: google.protobuf.Timestamp
 	(AccountKind)(0),                    // 46: raftchat.v1.AccountKind
-	(*Room)(nil),                        // 47: raftchat.v1.Room
-	(*Message)(nil),                     // 48: raftchat.v1.Message
-	(*MessageId)(nil),                   // 49: raftchat.v1.MessageId
-	(*Receipt)(nil),                     // 50: raftchat.v1.Receipt
+	(*Restriction)(nil),                 // 47: raftchat.v1.Restriction
+	(*Room)(nil),                        // 48: raftchat.v1.Room
+	(*Message)(nil),                     // 49: raftchat.v1.Message
+	(*MessageId)(nil),                   // 50: raftchat.v1.MessageId
+	(*Receipt)(nil),                     // 51: raftchat.v1.Receipt
 }
 var file_raftchat_v1_account_proto_depIdxs = []int32{
 	45, // 0: raftchat.v1.Account.create_time:type_name -> google.protobuf.Timestamp
 	45, // 1: raftchat.v1.Account.login_time:type_name -> google.protobuf.Timestamp
 	3,  // 2: raftchat.v1.Account.privacy:type_name -> raftchat.v1.Privacy
 	46, // 3: raftchat.v1.Account.kind:type_name -> raftchat.v1.AccountKind
-	45, // 4: raftchat.v1.Session.create_time:type_name -> google.protobuf.Timestamp
-	2,  // 5: raftchat.v1.RegisterResponse.account:type_name -> raftchat.v1.Account
-	2,  // 6: raftchat.v1.LoginResponse.account:type_name -> raftchat.v1.Account
-	45, // 7: raftchat.v1.LoginResponse.server_time:type_name -> google.protobuf.Timestamp
-	2,  // 8: raftchat.v1.CreateGuestResponse.account:type_name -> raftchat.v1.Account
-	45, // 9: raftchat.v1.CreateGuestResponse.server_time:type_name -> google.protobuf.Timestamp
-	19, // 10: raftchat.v1.ExportAccountResponse.records:type_name -> raftchat.v1.ExportRecord
-	2,  // 11: raftchat.v1.ExportRecord.account:type_name -> raftchat.v1.Account
-	4,  // 12: raftchat.v1.ExportRecord.session:type_name -> raftchat.v1.Session
-	47, // 13: raftchat.v1.ExportRecord.room:type_name -> raftchat.v1.Room
-	48, // 14: raftchat.v1.ExportRecord.message:type_name -> raftchat.v1.Message
-	20, // 15: raftchat.v1.ExportRecord.reactions:type_name -> raftchat.v1.ExportedReactions
-	49, // 16: raftchat.v1.ExportRecord.saved_message:type_name -> raftchat.v1.MessageId
-	49, // 17: raftchat.v1.ExportRecord.hidden_message:type_name -> raftchat.v1.MessageId
-	21, // 18: raftchat.v1.ExportRecord.report:type_name -> raftchat.v1.ExportedReport
-	49, // 19: raftchat.v1.ExportedReactions.message_id:type_name -> raftchat.v1.MessageId
-	49, // 20: raftchat.v1.ExportedReport.message_id:type_name -> raftchat.v1.MessageId
-	45, // 21: raftchat.v1.ExportedReport.create_time:type_name -> google.protobuf.Timestamp
-	2,  // 22: raftchat.v1.ListAccountsResponse.accounts:type_name -> raftchat.v1.Account
-	2,  // 23: raftchat.v1.GetOwnAccountResponse.account:type_name -> raftchat.v1.Account
-	2,  // 24: raftchat.v1.BatchGetAccountsResponse.accounts:type_name -> raftchat.v1.Account
-	2,  // 25: raftchat.v1.UpdateAccountResponse.account:type_name -> raftchat.v1.Account
-	4,  // 26: raftchat.v1.ListSessionsResponse.sessions:type_name -> raftchat.v1.Session
-	40, // 27: raftchat.v1.BatchGetPresencesResponse.presences:type_name -> raftchat.v1.Presence
-	0,  // 28: raftchat.v1.Presence.state:type_name -> raftchat.v1.PresenceState
-	45, // 29: raftchat.v1.Presence.last_activity_time:type_name -> google.protobuf.Timestamp
-	1,  // 30: raftchat.v1.GetOperationResponse.outcome:type_name -> raftchat.v1.OperationOutcome
-	50, // 31: raftchat.v1.GetOperationResponse.receipt:type_name -> raftchat.v1.Receipt
-	1,  // 32: raftchat.v1.CancelOperationResponse.outcome:type_name -> raftchat.v1.OperationOutcome
-	50, // 33: raftchat.v1.CancelOperationResponse.receipt:type_name -> raftchat.v1.Receipt
-	5,  // 34: raftchat.v1.AccountService.Register:input_type -> raftchat.v1.RegisterRequest
-	7,  // 35: raftchat.v1.AccountService.Login:input_type -> raftchat.v1.LoginRequest
-	9,  // 36: raftchat.v1.AccountService.CreateGuest:input_type -> raftchat.v1.CreateGuestRequest
-	11, // 37: raftchat.v1.AccountService.Logout:input_type -> raftchat.v1.LogoutRequest
-	13, // 38: raftchat.v1.AccountService.ChangePassword:input_type -> raftchat.v1.ChangePasswordRequest
-	15, // 39: raftchat.v1.AccountService.DeleteAccount:input_type -> raftchat.v1.DeleteAccountRequest
-	17, // 40: raftchat.v1.AccountService.ExportAccount:input_type -> raftchat.v1.ExportAccountRequest
-	22, // 41: raftchat.v1.AccountService.ListAccounts:input_type -> raftchat.v1.ListAccountsRequest
-	24, // 42: raftchat.v1.AccountService.GetOwnAccount:input_type -> raftchat.v1.GetOwnAccountRequest
-	26, // 43: raftchat.v1.AccountService.BatchGetAccounts:input_type -> raftchat.v1.BatchGetAccountsRequest
-	38, // 44: raftchat.v1.AccountService.BatchGetPresences:input_type -> raftchat.v1.BatchGetPresencesRequest
-	28, // 45: raftchat.v1.AccountService.UpdateAccount:input_type -> raftchat.v1.UpdateAccountRequest
-	30, // 46: raftchat.v1.AccountService.BlockAccount:input_type -> raftchat.v1.BlockAccountRequest
-	32, // 47: raftchat.v1.AccountService.ListBlockedAccounts:input_type -> raftchat.v1.ListBlockedAccountsRequest
-	34, // 48: raftchat.v1.AccountService.ListSessions:input_type -> raftchat.v1.ListSessionsRequest
-	36, // 49: raftchat.v1.AccountService.UpdateSession:input_type -> raftchat.v1.UpdateSessionRequest
-	41, // 50: raftchat.v1.AccountService.GetOperation:input_type -> raftchat.v1.GetOperationRequest
-	43, // 51: raftchat.v1.AccountService.CancelOperation:input_type -> raftchat.v1.CancelOperationRequest
-	6,  // 52: raftchat.v1.AccountService.Register:output_type -> raftchat.v1.RegisterResponse
-	8,  // 53: raftchat.v1.AccountService.Login:output_type -> raftchat.v1.LoginResponse
-	10, // 54: raftchat.v1.AccountService.CreateGuest:output_type -> raftchat.v1.CreateGuestResponse
-	12, // 55: raftchat.v1.AccountService.Logout:output_type -> raftchat.v1.LogoutResponse
-	14, // 56: raftchat.v1.AccountService.ChangePassword:output_type -> raftchat.v1.ChangePasswordResponse
-	16, // 57: raftchat.v1.AccountService.DeleteAccount:output_type -> raftchat.v1.DeleteAccountResponse
-	18, // 58: raftchat.v1.AccountService.ExportAccount:output_type -> raftchat.v1.ExportAccountResponse
-	23, // 59: raftchat.v1.AccountService.ListAccounts:output_type -> raftchat.v1.ListAccountsResponse
-	25, // 60: raftchat.v1.AccountService.GetOwnAccount:output_type -> raftchat.v1.GetOwnAccountResponse
-	27, // 61: raftchat.v1.AccountService.BatchGetAccounts:output_type -> raftchat.v1.BatchGetAccountsResponse
-	39, // 62: raftchat.v1.AccountService.BatchGetPresences:output_type -> raftchat.v1.BatchGetPresencesResponse
-	29, // 63: raftchat.v1.AccountService.UpdateAccount:output_type -> raftchat.v1.UpdateAccountResponse
-	31, // 64: raftchat.v1.AccountService.BlockAccount:output_type -> raftchat.v1.BlockAccountResponse
-	33, // 65: raftchat.v1.AccountService.ListBlockedAccounts:output_type -> raftchat.v1.ListBlockedAccountsResponse
-	35, // 66: raftchat.v1.AccountService.ListSessions:output_type -> raftchat.v1.ListSessionsResponse
-	37, // 67: raftchat.v1.AccountService.UpdateSession:output_type -> raftchat.v1.UpdateSessionResponse
-	42, // 68: raftchat.v1.AccountService.GetOperation:output_type -> raftchat.v1.GetOperationResponse
-	44, // 69: raftchat.v1.AccountService.CancelOperation:output_type -> raftchat.v1.CancelOperationResponse
-	52, // [52:70] is the sub-list for method output_type
-	34, // [34:52] is the sub-list for method input_type
-	34, // [34:34] is the sub-list for extension type_name
-	34, // [34:34] is the sub-list for extension extendee
-	0,  // [0:34] is the sub-list for field type_name
+	47, // 4: raftchat.v1.Account.restriction:type_name -> raftchat.v1.Restriction
+	45, // 5: raftchat.v1.Session.create_time:type_name -> google.protobuf.Timestamp
+	2,  // 6: raftchat.v1.RegisterResponse.account:type_name -> raftchat.v1.Account
+	2,  // 7: raftchat.v1.LoginResponse.account:type_name -> raftchat.v1.Account
+	45, // 8: raftchat.v1.LoginResponse.server_time:type_name -> google.protobuf.Timestamp
+	2,  // 9: raftchat.v1.CreateGuestResponse.account:type_name -> raftchat.v1.Account
+	45, // 10: raftchat.v1.CreateGuestResponse.server_time:type_name -> google.protobuf.Timestamp
+	19, // 11: raftchat.v1.ExportAccountResponse.records:type_name -> raftchat.v1.ExportRecord
+	2,  // 12: raftchat.v1.ExportRecord.account:type_name -> raftchat.v1.Account
+	4,  // 13: raftchat.v1.ExportRecord.session:type_name -> raftchat.v1.Session
+	48, // 14: raftchat.v1.ExportRecord.room:type_name -> raftchat.v1.Room
+	49, // 15: raftchat.v1.ExportRecord.message:type_name -> raftchat.v1.Message
+	20, // 16: raftchat.v1.ExportRecord.reactions:type_name -> raftchat.v1.ExportedReactions
+	50, // 17: raftchat.v1.ExportRecord.saved_message:type_name -> raftchat.v1.MessageId
+	50, // 18: raftchat.v1.ExportRecord.hidden_message:type_name -> raftchat.v1.MessageId
+	21, // 19: raftchat.v1.ExportRecord.report:type_name -> raftchat.v1.ExportedReport
+	47, // 20: raftchat.v1.ExportRecord.restriction:type_name -> raftchat.v1.Restriction
+	50, // 21: raftchat.v1.ExportedReactions.message_id:type_name -> raftchat.v1.MessageId
+	50, // 22: raftchat.v1.ExportedReport.message_id:type_name -> raftchat.v1.MessageId
+	45, // 23: raftchat.v1.ExportedReport.create_time:type_name -> google.protobuf.Timestamp
+	2,  // 24: raftchat.v1.ListAccountsResponse.accounts:type_name -> raftchat.v1.Account
+	2,  // 25: raftchat.v1.GetOwnAccountResponse.account:type_name -> raftchat.v1.Account
+	2,  // 26: raftchat.v1.BatchGetAccountsResponse.accounts:type_name -> raftchat.v1.Account
+	2,  // 27: raftchat.v1.UpdateAccountResponse.account:type_name -> raftchat.v1.Account
+	4,  // 28: raftchat.v1.ListSessionsResponse.sessions:type_name -> raftchat.v1.Session
+	40, // 29: raftchat.v1.BatchGetPresencesResponse.presences:type_name -> raftchat.v1.Presence
+	0,  // 30: raftchat.v1.Presence.state:type_name -> raftchat.v1.PresenceState
+	45, // 31: raftchat.v1.Presence.last_activity_time:type_name -> google.protobuf.Timestamp
+	1,  // 32: raftchat.v1.GetOperationResponse.outcome:type_name -> raftchat.v1.OperationOutcome
+	51, // 33: raftchat.v1.GetOperationResponse.receipt:type_name -> raftchat.v1.Receipt
+	1,  // 34: raftchat.v1.CancelOperationResponse.outcome:type_name -> raftchat.v1.OperationOutcome
+	51, // 35: raftchat.v1.CancelOperationResponse.receipt:type_name -> raftchat.v1.Receipt
+	5,  // 36: raftchat.v1.AccountService.Register:input_type -> raftchat.v1.RegisterRequest
+	7,  // 37: raftchat.v1.AccountService.Login:input_type -> raftchat.v1.LoginRequest
+	9,  // 38: raftchat.v1.AccountService.CreateGuest:input_type -> raftchat.v1.CreateGuestRequest
+	11, // 39: raftchat.v1.AccountService.Logout:input_type -> raftchat.v1.LogoutRequest
+	13, // 40: raftchat.v1.AccountService.ChangePassword:input_type -> raftchat.v1.ChangePasswordRequest
+	15, // 41: raftchat.v1.AccountService.DeleteAccount:input_type -> raftchat.v1.DeleteAccountRequest
+	17, // 42: raftchat.v1.AccountService.ExportAccount:input_type -> raftchat.v1.ExportAccountRequest
+	22, // 43: raftchat.v1.AccountService.ListAccounts:input_type -> raftchat.v1.ListAccountsRequest
+	24, // 44: raftchat.v1.AccountService.GetOwnAccount:input_type -> raftchat.v1.GetOwnAccountRequest
+	26, // 45: raftchat.v1.AccountService.BatchGetAccounts:input_type -> raftchat.v1.BatchGetAccountsRequest
+	38, // 46: raftchat.v1.AccountService.BatchGetPresences:input_type -> raftchat.v1.BatchGetPresencesRequest
+	28, // 47: raftchat.v1.AccountService.UpdateAccount:input_type -> raftchat.v1.UpdateAccountRequest
+	30, // 48: raftchat.v1.AccountService.BlockAccount:input_type -> raftchat.v1.BlockAccountRequest
+	32, // 49: raftchat.v1.AccountService.ListBlockedAccounts:input_type -> raftchat.v1.ListBlockedAccountsRequest
+	34, // 50: raftchat.v1.AccountService.ListSessions:input_type -> raftchat.v1.ListSessionsRequest
+	36, // 51: raftchat.v1.AccountService.UpdateSession:input_type -> raftchat.v1.UpdateSessionRequest
+	41, // 52: raftchat.v1.AccountService.GetOperation:input_type -> raftchat.v1.GetOperationRequest
+	43, // 53: raftchat.v1.AccountService.CancelOperation:input_type -> raftchat.v1.CancelOperationRequest
+	6,  // 54: raftchat.v1.AccountService.Register:output_type -> raftchat.v1.RegisterResponse
+	8,  // 55: raftchat.v1.AccountService.Login:output_type -> raftchat.v1.LoginResponse
+	10, // 56: raftchat.v1.AccountService.CreateGuest:output_type -> raftchat.v1.CreateGuestResponse
+	12, // 57: raftchat.v1.AccountService.Logout:output_type -> raftchat.v1.LogoutResponse
+	14, // 58: raftchat.v1.AccountService.ChangePassword:output_type -> raftchat.v1.ChangePasswordResponse
+	16, // 59: raftchat.v1.AccountService.DeleteAccount:output_type -> raftchat.v1.DeleteAccountResponse
+	18, // 60: raftchat.v1.AccountService.ExportAccount:output_type -> raftchat.v1.ExportAccountResponse
+	23, // 61: raftchat.v1.AccountService.ListAccounts:output_type -> raftchat.v1.ListAccountsResponse
+	25, // 62: raftchat.v1.AccountService.GetOwnAccount:output_type -> raftchat.v1.GetOwnAccountResponse
+	27, // 63: raftchat.v1.AccountService.BatchGetAccounts:output_type -> raftchat.v1.BatchGetAccountsResponse
+	39, // 64: raftchat.v1.AccountService.BatchGetPresences:output_type -> raftchat.v1.BatchGetPresencesResponse
+	29, // 65: raftchat.v1.AccountService.UpdateAccount:output_type -> raftchat.v1.UpdateAccountResponse
+	31, // 66: raftchat.v1.AccountService.BlockAccount:output_type -> raftchat.v1.BlockAccountResponse
+	33, // 67: raftchat.v1.AccountService.ListBlockedAccounts:output_type -> raftchat.v1.ListBlockedAccountsResponse
+	35, // 68: raftchat.v1.AccountService.ListSessions:output_type -> raftchat.v1.ListSessionsResponse
+	37, // 69: raftchat.v1.AccountService.UpdateSession:output_type -> raftchat.v1.UpdateSessionResponse
+	42, // 70: raftchat.v1.AccountService.GetOperation:output_type -> raftchat.v1.GetOperationResponse
+	44, // 71: raftchat.v1.AccountService.CancelOperation:output_type -> raftchat.v1.CancelOperationResponse
+	54, // [54:72] is the sub-list for method output_type
+	36, // [36:54] is the sub-list for method input_type
+	36, // [36:36] is the sub-list for extension type_name
+	36, // [36:36] is the sub-list for extension extendee
+	0,  // [0:36] is the sub-list for field type_name
 }
 
 func init() { file_raftchat_v1_account_proto_init() }
@@ -3114,6 +3147,7 @@ func file_raftchat_v1_account_proto_init() {
 		(*ExportRecord_HiddenMessage)(nil),
 		(*ExportRecord_BlockedUser)(nil),
 		(*ExportRecord_Report)(nil),
+		(*ExportRecord_Restriction)(nil),
 	}
 	file_raftchat_v1_account_proto_msgTypes[26].OneofWrappers = []any{}
 	file_raftchat_v1_account_proto_msgTypes[34].OneofWrappers = []any{}

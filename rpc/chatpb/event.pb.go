@@ -866,6 +866,7 @@ type Event struct {
 	//	*Event_ArchiveChanged
 	//	*Event_MessageAppended
 	//	*Event_SavedChanged
+	//	*Event_RestrictionChanged
 	//	*Event_MessageReported
 	//	*Event_AccountDeleted
 	//	*Event_EventsSkipped
@@ -884,7 +885,7 @@ type Event struct {
 	// Only for sinks: the current state of the room of the event, if it has one.
 	Room *Room `protobuf:"bytes,33,opt,name=room,proto3" json:"room,omitempty"`
 	// Only for sinks: the user to whom marker_moved, messages_hidden,
-	// settings_changed or blocks_changed belongs.
+	// settings_changed, blocks_changed or restriction_changed belongs.
 	User          string `protobuf:"bytes,34,opt,name=user,proto3" json:"user,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1049,6 +1050,15 @@ func (x *Event) GetSavedChanged() *SavedChanged {
 	return nil
 }
 
+func (x *Event) GetRestrictionChanged() *RestrictionChanged {
+	if x != nil {
+		if x, ok := x.Kind.(*Event_RestrictionChanged); ok {
+			return x.RestrictionChanged
+		}
+	}
+	return nil
+}
+
 func (x *Event) GetMessageReported() *Report {
 	if x != nil {
 		if x, ok := x.Kind.(*Event_MessageReported); ok {
@@ -1158,7 +1168,8 @@ type Event_SettingsChanged struct {
 }
 
 type Event_AccountChanged struct {
-	// The profile or the privacy settings of the caller have changed.
+	// The profile, the privacy settings or the restriction of the caller have
+	// changed.
 	AccountChanged *Account `protobuf:"bytes,13,opt,name=account_changed,json=accountChanged,proto3,oneof"`
 }
 
@@ -1185,6 +1196,12 @@ type Event_SavedChanged struct {
 	// messages. Clients call ListSavedMessages again. Sinks do not receive this
 	// event.
 	SavedChanged *SavedChanged `protobuf:"bytes,19,opt,name=saved_changed,json=savedChanged,proto3,oneof"`
+}
+
+type Event_RestrictionChanged struct {
+	// The caller was muted or banned in a room, or such a restriction has
+	// changed or ended. For one that applies everywhere, see account_changed.
+	RestrictionChanged *RestrictionChanged `protobuf:"bytes,70,opt,name=restriction_changed,json=restrictionChanged,proto3,oneof"`
 }
 
 type Event_MessageReported struct {
@@ -1226,6 +1243,8 @@ func (*Event_ArchiveChanged) isEvent_Kind() {}
 func (*Event_MessageAppended) isEvent_Kind() {}
 
 func (*Event_SavedChanged) isEvent_Kind() {}
+
+func (*Event_RestrictionChanged) isEvent_Kind() {}
 
 func (*Event_MessageReported) isEvent_Kind() {}
 
@@ -1391,7 +1410,8 @@ type RoomChanged struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The current state of the room, without the fields that belong to the
 	// caller: peer, read_seq, unread, unread_mentions, role, inviter,
-	// last_message, notification_settings and archived. Keep their stored values.
+	// last_message, notification_settings, archived and restriction. Keep their
+	// stored values.
 	Room *Room `protobuf:"bytes,1,opt,name=room,proto3" json:"room,omitempty"`
 	// An import has added messages to the room or to its threads. These messages
 	// have no events of their own.
@@ -1608,6 +1628,62 @@ func (x *SettingsChanged) GetNotificationSettings() *NotificationSettings {
 	return nil
 }
 
+// RestrictionChanged reports a new Room.restriction.
+type RestrictionChanged struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// It is never a thread, but the restriction also applies to the room's
+	// threads.
+	RoomId string `protobuf:"bytes,1,opt,name=room_id,json=roomId,proto3" json:"room_id,omitempty"`
+	// The current state. Not set if the user has no restriction in the room.
+	Restriction   *Restriction `protobuf:"bytes,2,opt,name=restriction,proto3" json:"restriction,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RestrictionChanged) Reset() {
+	*x = RestrictionChanged{}
+	mi := &file_raftchat_v1_event_proto_msgTypes[18]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RestrictionChanged) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RestrictionChanged) ProtoMessage() {}
+
+func (x *RestrictionChanged) ProtoReflect() protoreflect.Message {
+	mi := &file_raftchat_v1_event_proto_msgTypes[18]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RestrictionChanged.ProtoReflect.Descriptor instead.
+func (*RestrictionChanged) Descriptor() ([]byte, []int) {
+	return file_raftchat_v1_event_proto_rawDescGZIP(), []int{18}
+}
+
+func (x *RestrictionChanged) GetRoomId() string {
+	if x != nil {
+		return x.RoomId
+	}
+	return ""
+}
+
+func (x *RestrictionChanged) GetRestriction() *Restriction {
+	if x != nil {
+		return x.Restriction
+	}
+	return nil
+}
+
 // BlocksChanged reports that the caller has begun or ended a block.
 type BlocksChanged struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1617,7 +1693,7 @@ type BlocksChanged struct {
 
 func (x *BlocksChanged) Reset() {
 	*x = BlocksChanged{}
-	mi := &file_raftchat_v1_event_proto_msgTypes[18]
+	mi := &file_raftchat_v1_event_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1629,7 +1705,7 @@ func (x *BlocksChanged) String() string {
 func (*BlocksChanged) ProtoMessage() {}
 
 func (x *BlocksChanged) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_v1_event_proto_msgTypes[18]
+	mi := &file_raftchat_v1_event_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1642,7 +1718,7 @@ func (x *BlocksChanged) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BlocksChanged.ProtoReflect.Descriptor instead.
 func (*BlocksChanged) Descriptor() ([]byte, []int) {
-	return file_raftchat_v1_event_proto_rawDescGZIP(), []int{18}
+	return file_raftchat_v1_event_proto_rawDescGZIP(), []int{19}
 }
 
 // SavedChanged reports that the caller has changed the saved messages.
@@ -1654,7 +1730,7 @@ type SavedChanged struct {
 
 func (x *SavedChanged) Reset() {
 	*x = SavedChanged{}
-	mi := &file_raftchat_v1_event_proto_msgTypes[19]
+	mi := &file_raftchat_v1_event_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1666,7 +1742,7 @@ func (x *SavedChanged) String() string {
 func (*SavedChanged) ProtoMessage() {}
 
 func (x *SavedChanged) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_v1_event_proto_msgTypes[19]
+	mi := &file_raftchat_v1_event_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1679,7 +1755,7 @@ func (x *SavedChanged) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SavedChanged.ProtoReflect.Descriptor instead.
 func (*SavedChanged) Descriptor() ([]byte, []int) {
-	return file_raftchat_v1_event_proto_rawDescGZIP(), []int{19}
+	return file_raftchat_v1_event_proto_rawDescGZIP(), []int{20}
 }
 
 // EventsSkipped reports that a sink has missed changes.
@@ -1691,7 +1767,7 @@ type EventsSkipped struct {
 
 func (x *EventsSkipped) Reset() {
 	*x = EventsSkipped{}
-	mi := &file_raftchat_v1_event_proto_msgTypes[20]
+	mi := &file_raftchat_v1_event_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1703,7 +1779,7 @@ func (x *EventsSkipped) String() string {
 func (*EventsSkipped) ProtoMessage() {}
 
 func (x *EventsSkipped) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_v1_event_proto_msgTypes[20]
+	mi := &file_raftchat_v1_event_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1716,7 +1792,7 @@ func (x *EventsSkipped) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EventsSkipped.ProtoReflect.Descriptor instead.
 func (*EventsSkipped) Descriptor() ([]byte, []int) {
-	return file_raftchat_v1_event_proto_rawDescGZIP(), []int{20}
+	return file_raftchat_v1_event_proto_rawDescGZIP(), []int{21}
 }
 
 // MarkerMoved reports that the caller has read a room up to seq.
@@ -1730,7 +1806,7 @@ type MarkerMoved struct {
 
 func (x *MarkerMoved) Reset() {
 	*x = MarkerMoved{}
-	mi := &file_raftchat_v1_event_proto_msgTypes[21]
+	mi := &file_raftchat_v1_event_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1742,7 +1818,7 @@ func (x *MarkerMoved) String() string {
 func (*MarkerMoved) ProtoMessage() {}
 
 func (x *MarkerMoved) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_v1_event_proto_msgTypes[21]
+	mi := &file_raftchat_v1_event_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1755,7 +1831,7 @@ func (x *MarkerMoved) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MarkerMoved.ProtoReflect.Descriptor instead.
 func (*MarkerMoved) Descriptor() ([]byte, []int) {
-	return file_raftchat_v1_event_proto_rawDescGZIP(), []int{21}
+	return file_raftchat_v1_event_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *MarkerMoved) GetRoomId() string {
@@ -1784,7 +1860,7 @@ type MessagesHidden struct {
 
 func (x *MessagesHidden) Reset() {
 	*x = MessagesHidden{}
-	mi := &file_raftchat_v1_event_proto_msgTypes[22]
+	mi := &file_raftchat_v1_event_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1796,7 +1872,7 @@ func (x *MessagesHidden) String() string {
 func (*MessagesHidden) ProtoMessage() {}
 
 func (x *MessagesHidden) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_v1_event_proto_msgTypes[22]
+	mi := &file_raftchat_v1_event_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1809,7 +1885,7 @@ func (x *MessagesHidden) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MessagesHidden.ProtoReflect.Descriptor instead.
 func (*MessagesHidden) Descriptor() ([]byte, []int) {
-	return file_raftchat_v1_event_proto_rawDescGZIP(), []int{22}
+	return file_raftchat_v1_event_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *MessagesHidden) GetRoomId() string {
@@ -1887,7 +1963,8 @@ const file_raftchat_v1_event_proto_rawDesc = "" +
 	"\x06target\x18\x01 \x01(\v2\x13.raftchat.v1.TargetR\x06target\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x12\n" +
 	"\x04data\x18\x03 \x01(\fR\x04data\"\x14\n" +
-	"\x12SendSignalResponse\"\xfb\t\n" +
+	"\x12SendSignalResponse\"\xcf\n" +
+	"\n" +
 	"\x05Event\x12\x16\n" +
 	"\x06cursor\x18\x01 \x01(\tR\x06cursor\x12.\n" +
 	"\x04time\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x04time\x120\n" +
@@ -1903,7 +1980,8 @@ const file_raftchat_v1_event_proto_rawDesc = "" +
 	"\x0eblocks_changed\x18\x0e \x01(\v2\x1a.raftchat.v1.BlocksChangedH\x00R\rblocksChanged\x12F\n" +
 	"\x0farchive_changed\x18\x0f \x01(\v2\x1b.raftchat.v1.ArchiveChangedH\x00R\x0earchiveChanged\x12I\n" +
 	"\x10message_appended\x18\x10 \x01(\v2\x1c.raftchat.v1.MessageAppendedH\x00R\x0fmessageAppended\x12@\n" +
-	"\rsaved_changed\x18\x13 \x01(\v2\x19.raftchat.v1.SavedChangedH\x00R\fsavedChanged\x12@\n" +
+	"\rsaved_changed\x18\x13 \x01(\v2\x19.raftchat.v1.SavedChangedH\x00R\fsavedChanged\x12R\n" +
+	"\x13restriction_changed\x18F \x01(\v2\x1f.raftchat.v1.RestrictionChangedH\x00R\x12restrictionChanged\x12@\n" +
 	"\x10message_reported\x18\x1e \x01(\v2\x13.raftchat.v1.ReportH\x00R\x0fmessageReported\x12?\n" +
 	"\x0faccount_deleted\x18\x1f \x01(\v2\x14.raftchat.v1.AccountH\x00R\x0eaccountDeleted\x12C\n" +
 	"\x0eevents_skipped\x18  \x01(\v2\x1a.raftchat.v1.EventsSkippedH\x00R\reventsSkipped\x12;\n" +
@@ -1931,7 +2009,10 @@ const file_raftchat_v1_event_proto_rawDesc = "" +
 	"\barchived\x18\x02 \x01(\bR\barchived\"\x82\x01\n" +
 	"\x0fSettingsChanged\x12\x17\n" +
 	"\aroom_id\x18\x01 \x01(\tR\x06roomId\x12V\n" +
-	"\x15notification_settings\x18\x02 \x01(\v2!.raftchat.v1.NotificationSettingsR\x14notificationSettings\"\x0f\n" +
+	"\x15notification_settings\x18\x02 \x01(\v2!.raftchat.v1.NotificationSettingsR\x14notificationSettings\"i\n" +
+	"\x12RestrictionChanged\x12\x17\n" +
+	"\aroom_id\x18\x01 \x01(\tR\x06roomId\x12:\n" +
+	"\vrestriction\x18\x02 \x01(\v2\x18.raftchat.v1.RestrictionR\vrestriction\"\x0f\n" +
 	"\rBlocksChanged\"\x0e\n" +
 	"\fSavedChanged\"\x0f\n" +
 	"\rEventsSkipped\"8\n" +
@@ -1959,7 +2040,7 @@ func file_raftchat_v1_event_proto_rawDescGZIP() []byte {
 	return file_raftchat_v1_event_proto_rawDescData
 }
 
-var file_raftchat_v1_event_proto_msgTypes = make([]protoimpl.MessageInfo, 24)
+var file_raftchat_v1_event_proto_msgTypes = make([]protoimpl.MessageInfo, 25)
 var file_raftchat_v1_event_proto_goTypes = []any{
 	(*ConnectRequest)(nil),        // 0: raftchat.v1.ConnectRequest
 	(*ConnectResponse)(nil),       // 1: raftchat.v1.ConnectResponse
@@ -1979,77 +2060,81 @@ var file_raftchat_v1_event_proto_goTypes = []any{
 	(*MemberChanged)(nil),         // 15: raftchat.v1.MemberChanged
 	(*ArchiveChanged)(nil),        // 16: raftchat.v1.ArchiveChanged
 	(*SettingsChanged)(nil),       // 17: raftchat.v1.SettingsChanged
-	(*BlocksChanged)(nil),         // 18: raftchat.v1.BlocksChanged
-	(*SavedChanged)(nil),          // 19: raftchat.v1.SavedChanged
-	(*EventsSkipped)(nil),         // 20: raftchat.v1.EventsSkipped
-	(*MarkerMoved)(nil),           // 21: raftchat.v1.MarkerMoved
-	(*MessagesHidden)(nil),        // 22: raftchat.v1.MessagesHidden
-	nil,                           // 23: raftchat.v1.Failure.MetadataEntry
-	(*SendRequest)(nil),           // 24: raftchat.v1.SendRequest
-	(*Receipt)(nil),               // 25: raftchat.v1.Receipt
-	(*durationpb.Duration)(nil),   // 26: google.protobuf.Duration
-	(*anypb.Any)(nil),             // 27: google.protobuf.Any
-	(*timestamppb.Timestamp)(nil), // 28: google.protobuf.Timestamp
-	(*Presence)(nil),              // 29: raftchat.v1.Presence
-	(*Target)(nil),                // 30: raftchat.v1.Target
-	(*Message)(nil),               // 31: raftchat.v1.Message
-	(*Account)(nil),               // 32: raftchat.v1.Account
-	(*Report)(nil),                // 33: raftchat.v1.Report
-	(*Room)(nil),                  // 34: raftchat.v1.Room
-	(*UserReactions)(nil),         // 35: raftchat.v1.UserReactions
-	(*Member)(nil),                // 36: raftchat.v1.Member
-	(*NotificationSettings)(nil),  // 37: raftchat.v1.NotificationSettings
+	(*RestrictionChanged)(nil),    // 18: raftchat.v1.RestrictionChanged
+	(*BlocksChanged)(nil),         // 19: raftchat.v1.BlocksChanged
+	(*SavedChanged)(nil),          // 20: raftchat.v1.SavedChanged
+	(*EventsSkipped)(nil),         // 21: raftchat.v1.EventsSkipped
+	(*MarkerMoved)(nil),           // 22: raftchat.v1.MarkerMoved
+	(*MessagesHidden)(nil),        // 23: raftchat.v1.MessagesHidden
+	nil,                           // 24: raftchat.v1.Failure.MetadataEntry
+	(*SendRequest)(nil),           // 25: raftchat.v1.SendRequest
+	(*Receipt)(nil),               // 26: raftchat.v1.Receipt
+	(*durationpb.Duration)(nil),   // 27: google.protobuf.Duration
+	(*anypb.Any)(nil),             // 28: google.protobuf.Any
+	(*timestamppb.Timestamp)(nil), // 29: google.protobuf.Timestamp
+	(*Presence)(nil),              // 30: raftchat.v1.Presence
+	(*Target)(nil),                // 31: raftchat.v1.Target
+	(*Message)(nil),               // 32: raftchat.v1.Message
+	(*Account)(nil),               // 33: raftchat.v1.Account
+	(*Report)(nil),                // 34: raftchat.v1.Report
+	(*Room)(nil),                  // 35: raftchat.v1.Room
+	(*UserReactions)(nil),         // 36: raftchat.v1.UserReactions
+	(*Member)(nil),                // 37: raftchat.v1.Member
+	(*NotificationSettings)(nil),  // 38: raftchat.v1.NotificationSettings
+	(*Restriction)(nil),           // 39: raftchat.v1.Restriction
 }
 var file_raftchat_v1_event_proto_depIdxs = []int32{
-	24, // 0: raftchat.v1.ConnectRequest.sends:type_name -> raftchat.v1.SendRequest
+	25, // 0: raftchat.v1.ConnectRequest.sends:type_name -> raftchat.v1.SendRequest
 	2,  // 1: raftchat.v1.ConnectResponse.outcomes:type_name -> raftchat.v1.SendOutcome
-	25, // 2: raftchat.v1.SendOutcome.receipt:type_name -> raftchat.v1.Receipt
+	26, // 2: raftchat.v1.SendOutcome.receipt:type_name -> raftchat.v1.Receipt
 	3,  // 3: raftchat.v1.SendOutcome.failure:type_name -> raftchat.v1.Failure
-	26, // 4: raftchat.v1.Failure.retry_delay:type_name -> google.protobuf.Duration
-	23, // 5: raftchat.v1.Failure.metadata:type_name -> raftchat.v1.Failure.MetadataEntry
-	27, // 6: raftchat.v1.Failure.details:type_name -> google.protobuf.Any
+	27, // 4: raftchat.v1.Failure.retry_delay:type_name -> google.protobuf.Duration
+	24, // 5: raftchat.v1.Failure.metadata:type_name -> raftchat.v1.Failure.MetadataEntry
+	28, // 6: raftchat.v1.Failure.details:type_name -> google.protobuf.Any
 	11, // 7: raftchat.v1.SubscribeResponse.events:type_name -> raftchat.v1.Event
-	28, // 8: raftchat.v1.SubscribeResponse.server_time:type_name -> google.protobuf.Timestamp
+	29, // 8: raftchat.v1.SubscribeResponse.server_time:type_name -> google.protobuf.Timestamp
 	6,  // 9: raftchat.v1.SubscribeResponse.signals:type_name -> raftchat.v1.Signal
-	29, // 10: raftchat.v1.Signal.presence:type_name -> raftchat.v1.Presence
+	30, // 10: raftchat.v1.Signal.presence:type_name -> raftchat.v1.Presence
 	7,  // 11: raftchat.v1.Signal.user_signal:type_name -> raftchat.v1.UserSignal
 	8,  // 12: raftchat.v1.Signal.read_marker:type_name -> raftchat.v1.ReadMarker
-	30, // 13: raftchat.v1.SendSignalRequest.target:type_name -> raftchat.v1.Target
-	28, // 14: raftchat.v1.Event.time:type_name -> google.protobuf.Timestamp
-	31, // 15: raftchat.v1.Event.message:type_name -> raftchat.v1.Message
-	21, // 16: raftchat.v1.Event.marker_moved:type_name -> raftchat.v1.MarkerMoved
-	22, // 17: raftchat.v1.Event.messages_hidden:type_name -> raftchat.v1.MessagesHidden
+	31, // 13: raftchat.v1.SendSignalRequest.target:type_name -> raftchat.v1.Target
+	29, // 14: raftchat.v1.Event.time:type_name -> google.protobuf.Timestamp
+	32, // 15: raftchat.v1.Event.message:type_name -> raftchat.v1.Message
+	22, // 16: raftchat.v1.Event.marker_moved:type_name -> raftchat.v1.MarkerMoved
+	23, // 17: raftchat.v1.Event.messages_hidden:type_name -> raftchat.v1.MessagesHidden
 	12, // 18: raftchat.v1.Event.message_changed:type_name -> raftchat.v1.MessageChanged
 	14, // 19: raftchat.v1.Event.room_changed:type_name -> raftchat.v1.RoomChanged
 	15, // 20: raftchat.v1.Event.member_changed:type_name -> raftchat.v1.MemberChanged
 	17, // 21: raftchat.v1.Event.settings_changed:type_name -> raftchat.v1.SettingsChanged
-	32, // 22: raftchat.v1.Event.account_changed:type_name -> raftchat.v1.Account
-	18, // 23: raftchat.v1.Event.blocks_changed:type_name -> raftchat.v1.BlocksChanged
+	33, // 22: raftchat.v1.Event.account_changed:type_name -> raftchat.v1.Account
+	19, // 23: raftchat.v1.Event.blocks_changed:type_name -> raftchat.v1.BlocksChanged
 	16, // 24: raftchat.v1.Event.archive_changed:type_name -> raftchat.v1.ArchiveChanged
 	13, // 25: raftchat.v1.Event.message_appended:type_name -> raftchat.v1.MessageAppended
-	19, // 26: raftchat.v1.Event.saved_changed:type_name -> raftchat.v1.SavedChanged
-	33, // 27: raftchat.v1.Event.message_reported:type_name -> raftchat.v1.Report
-	32, // 28: raftchat.v1.Event.account_deleted:type_name -> raftchat.v1.Account
-	20, // 29: raftchat.v1.Event.events_skipped:type_name -> raftchat.v1.EventsSkipped
-	31, // 30: raftchat.v1.Event.quoted_message:type_name -> raftchat.v1.Message
-	31, // 31: raftchat.v1.Event.thread_reply:type_name -> raftchat.v1.Message
-	34, // 32: raftchat.v1.Event.room:type_name -> raftchat.v1.Room
-	31, // 33: raftchat.v1.MessageChanged.message:type_name -> raftchat.v1.Message
-	35, // 34: raftchat.v1.MessageChanged.user_reactions:type_name -> raftchat.v1.UserReactions
-	34, // 35: raftchat.v1.RoomChanged.room:type_name -> raftchat.v1.Room
-	36, // 36: raftchat.v1.MemberChanged.member:type_name -> raftchat.v1.Member
-	37, // 37: raftchat.v1.SettingsChanged.notification_settings:type_name -> raftchat.v1.NotificationSettings
-	4,  // 38: raftchat.v1.EventService.Subscribe:input_type -> raftchat.v1.SubscribeRequest
-	0,  // 39: raftchat.v1.EventService.Connect:input_type -> raftchat.v1.ConnectRequest
-	9,  // 40: raftchat.v1.EventService.SendSignal:input_type -> raftchat.v1.SendSignalRequest
-	5,  // 41: raftchat.v1.EventService.Subscribe:output_type -> raftchat.v1.SubscribeResponse
-	1,  // 42: raftchat.v1.EventService.Connect:output_type -> raftchat.v1.ConnectResponse
-	10, // 43: raftchat.v1.EventService.SendSignal:output_type -> raftchat.v1.SendSignalResponse
-	41, // [41:44] is the sub-list for method output_type
-	38, // [38:41] is the sub-list for method input_type
-	38, // [38:38] is the sub-list for extension type_name
-	38, // [38:38] is the sub-list for extension extendee
-	0,  // [0:38] is the sub-list for field type_name
+	20, // 26: raftchat.v1.Event.saved_changed:type_name -> raftchat.v1.SavedChanged
+	18, // 27: raftchat.v1.Event.restriction_changed:type_name -> raftchat.v1.RestrictionChanged
+	34, // 28: raftchat.v1.Event.message_reported:type_name -> raftchat.v1.Report
+	33, // 29: raftchat.v1.Event.account_deleted:type_name -> raftchat.v1.Account
+	21, // 30: raftchat.v1.Event.events_skipped:type_name -> raftchat.v1.EventsSkipped
+	32, // 31: raftchat.v1.Event.quoted_message:type_name -> raftchat.v1.Message
+	32, // 32: raftchat.v1.Event.thread_reply:type_name -> raftchat.v1.Message
+	35, // 33: raftchat.v1.Event.room:type_name -> raftchat.v1.Room
+	32, // 34: raftchat.v1.MessageChanged.message:type_name -> raftchat.v1.Message
+	36, // 35: raftchat.v1.MessageChanged.user_reactions:type_name -> raftchat.v1.UserReactions
+	35, // 36: raftchat.v1.RoomChanged.room:type_name -> raftchat.v1.Room
+	37, // 37: raftchat.v1.MemberChanged.member:type_name -> raftchat.v1.Member
+	38, // 38: raftchat.v1.SettingsChanged.notification_settings:type_name -> raftchat.v1.NotificationSettings
+	39, // 39: raftchat.v1.RestrictionChanged.restriction:type_name -> raftchat.v1.Restriction
+	4,  // 40: raftchat.v1.EventService.Subscribe:input_type -> raftchat.v1.SubscribeRequest
+	0,  // 41: raftchat.v1.EventService.Connect:input_type -> raftchat.v1.ConnectRequest
+	9,  // 42: raftchat.v1.EventService.SendSignal:input_type -> raftchat.v1.SendSignalRequest
+	5,  // 43: raftchat.v1.EventService.Subscribe:output_type -> raftchat.v1.SubscribeResponse
+	1,  // 44: raftchat.v1.EventService.Connect:output_type -> raftchat.v1.ConnectResponse
+	10, // 45: raftchat.v1.EventService.SendSignal:output_type -> raftchat.v1.SendSignalResponse
+	43, // [43:46] is the sub-list for method output_type
+	40, // [40:43] is the sub-list for method input_type
+	40, // [40:40] is the sub-list for extension type_name
+	40, // [40:40] is the sub-list for extension extendee
+	0,  // [0:40] is the sub-list for field type_name
 }
 
 func init() { file_raftchat_v1_event_proto_init() }
@@ -2083,6 +2168,7 @@ func file_raftchat_v1_event_proto_init() {
 		(*Event_ArchiveChanged)(nil),
 		(*Event_MessageAppended)(nil),
 		(*Event_SavedChanged)(nil),
+		(*Event_RestrictionChanged)(nil),
 		(*Event_MessageReported)(nil),
 		(*Event_AccountDeleted)(nil),
 		(*Event_EventsSkipped)(nil),
@@ -2093,7 +2179,7 @@ func file_raftchat_v1_event_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_raftchat_v1_event_proto_rawDesc), len(file_raftchat_v1_event_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   24,
+			NumMessages:   25,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -9,6 +9,7 @@ package chatpb
 import (
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
+	durationpb "google.golang.org/protobuf/types/known/durationpb"
 	timestamppb "google.golang.org/protobuf/types/known/timestamppb"
 	reflect "reflect"
 	sync "sync"
@@ -2177,7 +2178,11 @@ type DeleteMessagesRequest struct {
 	OperationId string                 `protobuf:"bytes,1,opt,name=operation_id,json=operationId,proto3" json:"operation_id,omitempty"`
 	RoomId      string                 `protobuf:"bytes,2,opt,name=room_id,json=roomId,proto3" json:"room_id,omitempty"`
 	// 1 to 100 sequence numbers.
-	Seqs          []uint64 `protobuf:"varint,3,rep,packed,name=seqs,proto3" json:"seqs,omitempty"`
+	Seqs []uint64 `protobuf:"varint,3,rep,packed,name=seqs,proto3" json:"seqs,omitempty"`
+	// Instead of seqs: the name of the user whose recent messages are deleted.
+	User string `protobuf:"bytes,70,opt,name=user,proto3" json:"user,omitempty"`
+	// With user: the age of the oldest message that is deleted. Required.
+	MaxAge        *durationpb.Duration `protobuf:"bytes,71,opt,name=max_age,json=maxAge,proto3" json:"max_age,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2233,8 +2238,24 @@ func (x *DeleteMessagesRequest) GetSeqs() []uint64 {
 	return nil
 }
 
+func (x *DeleteMessagesRequest) GetUser() string {
+	if x != nil {
+		return x.User
+	}
+	return ""
+}
+
+func (x *DeleteMessagesRequest) GetMaxAge() *durationpb.Duration {
+	if x != nil {
+		return x.MaxAge
+	}
+	return nil
+}
+
 type DeleteMessagesResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// With user: the number of messages that this attempt has deleted.
+	Deleted       uint32 `protobuf:"varint,70,opt,name=deleted,proto3" json:"deleted,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2267,6 +2288,13 @@ func (x *DeleteMessagesResponse) ProtoReflect() protoreflect.Message {
 // Deprecated: Use DeleteMessagesResponse.ProtoReflect.Descriptor instead.
 func (*DeleteMessagesResponse) Descriptor() ([]byte, []int) {
 	return file_raftchat_v1_message_proto_rawDescGZIP(), []int{24}
+}
+
+func (x *DeleteMessagesResponse) GetDeleted() uint32 {
+	if x != nil {
+		return x.Deleted
+	}
+	return 0
 }
 
 type ReactRequest struct {
@@ -2856,7 +2884,9 @@ func (*ReportMessageResponse) Descriptor() ([]byte, []int) {
 // Report is a complaint about a message. The cluster keeps it for 30 days.
 //
 // An author could otherwise remove the evidence, so a report has copies of the
-// messages. The copies remain when the messages are edited, deleted or expire.
+// messages. The copies remain when the messages are edited, deleted or expire,
+// and when their room is deleted.
+//
 // The erasure of an account removes what that account has written, with one
 // exception: an open report keeps the name and the copies of the reported
 // message's sender, until the report is resolved or expires.
@@ -2869,12 +2899,15 @@ type Report struct {
 	// As the reporter has written it. At most 1,024 bytes.
 	Reason string `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
 	// The message as it was at the time of the report, without mentions and
-	// reactions.
+	// reactions. If it was already deleted, it has its last content.
 	Message *Message `protobuf:"bytes,4,opt,name=message,proto3" json:"message,omitempty"`
 	// Up to five messages before the reported message and five after it, oldest
 	// first, as far as the rules of the room let the reporter read them. Of their
 	// content, only the first 1,024 bytes of the text are copied.
-	Context       []*Message `protobuf:"bytes,5,rep,name=context,proto3" json:"context,omitempty"`
+	Context []*Message `protobuf:"bytes,5,rep,name=context,proto3" json:"context,omitempty"`
+	// The earlier contents of message that the reporter could have read, oldest
+	// first, if the room keeps versions. create_time is when each was written.
+	Versions      []*Message `protobuf:"bytes,70,rep,name=versions,proto3" json:"versions,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2940,6 +2973,13 @@ func (x *Report) GetMessage() *Message {
 func (x *Report) GetContext() []*Message {
 	if x != nil {
 		return x.Context
+	}
+	return nil
+}
+
+func (x *Report) GetVersions() []*Message {
+	if x != nil {
+		return x.Versions
 	}
 	return nil
 }
@@ -3250,7 +3290,7 @@ var File_raftchat_v1_message_proto protoreflect.FileDescriptor
 
 const file_raftchat_v1_message_proto_rawDesc = "" +
 	"\n" +
-	"\x19raftchat/v1/message.proto\x12\vraftchat.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x18raftchat/v1/method.proto\x1a\x19raftchat/v1/profile.proto\"\xe6\b\n" +
+	"\x19raftchat/v1/message.proto\x12\vraftchat.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x18raftchat/v1/method.proto\x1a\x19raftchat/v1/profile.proto\"\xe6\b\n" +
 	"\aMessage\x12\x17\n" +
 	"\aroom_id\x18\x01 \x01(\tR\x06roomId\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x16\n" +
@@ -3404,12 +3444,15 @@ const file_raftchat_v1_message_proto_rawDesc = "" +
 	"\brevision\x18\t \x01(\rH\x00R\brevision\x88\x01\x01B\v\n" +
 	"\t_revision\"G\n" +
 	"\x15UpdateMessageResponse\x12.\n" +
-	"\amessage\x18\x01 \x01(\v2\x14.raftchat.v1.MessageR\amessage\"g\n" +
+	"\amessage\x18\x01 \x01(\v2\x14.raftchat.v1.MessageR\amessage\"\xaf\x01\n" +
 	"\x15DeleteMessagesRequest\x12!\n" +
 	"\foperation_id\x18\x01 \x01(\tR\voperationId\x12\x17\n" +
 	"\aroom_id\x18\x02 \x01(\tR\x06roomId\x12\x12\n" +
-	"\x04seqs\x18\x03 \x03(\x04R\x04seqs\"\x18\n" +
-	"\x16DeleteMessagesResponse\"\xa4\x01\n" +
+	"\x04seqs\x18\x03 \x03(\x04R\x04seqs\x12\x12\n" +
+	"\x04user\x18F \x01(\tR\x04user\x122\n" +
+	"\amax_age\x18G \x01(\v2\x19.google.protobuf.DurationR\x06maxAge\"2\n" +
+	"\x16DeleteMessagesResponse\x12\x18\n" +
+	"\adeleted\x18F \x01(\rR\adeleted\"\xa4\x01\n" +
 	"\fReactRequest\x12!\n" +
 	"\foperation_id\x18\x01 \x01(\tR\voperationId\x12\x17\n" +
 	"\aroom_id\x18\x02 \x01(\tR\x06roomId\x12\x10\n" +
@@ -3446,13 +3489,14 @@ const file_raftchat_v1_message_proto_rawDesc = "" +
 	"\x03seq\x18\x03 \x01(\x04R\x03seq\x12\x16\n" +
 	"\x06reason\x18\x04 \x01(\tR\x06reason\x12\x16\n" +
 	"\x06sender\x18\x05 \x01(\tR\x06sender\"\x17\n" +
-	"\x15ReportMessageResponse\"\xac\x01\n" +
+	"\x15ReportMessageResponse\"\xde\x01\n" +
 	"\x06Report\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1a\n" +
 	"\breporter\x18\x02 \x01(\tR\breporter\x12\x16\n" +
 	"\x06reason\x18\x03 \x01(\tR\x06reason\x12.\n" +
 	"\amessage\x18\x04 \x01(\v2\x14.raftchat.v1.MessageR\amessage\x12.\n" +
-	"\acontext\x18\x05 \x03(\v2\x14.raftchat.v1.MessageR\acontext\"V\n" +
+	"\acontext\x18\x05 \x03(\v2\x14.raftchat.v1.MessageR\acontext\x120\n" +
+	"\bversions\x18F \x03(\v2\x14.raftchat.v1.MessageR\bversions\"V\n" +
 	"\x18ListSavedMessagesRequest\x12\x1b\n" +
 	"\tpage_size\x18\x01 \x01(\x05R\bpageSize\x12\x1d\n" +
 	"\n" +
@@ -3569,6 +3613,7 @@ var file_raftchat_v1_message_proto_goTypes = []any{
 	(*MarkReadResponse)(nil),          // 44: raftchat.v1.MarkReadResponse
 	(*timestamppb.Timestamp)(nil),     // 45: google.protobuf.Timestamp
 	(*Profile)(nil),                   // 46: raftchat.v1.Profile
+	(*durationpb.Duration)(nil),       // 47: google.protobuf.Duration
 }
 var file_raftchat_v1_message_proto_depIdxs = []int32{
 	45, // 0: raftchat.v1.Message.create_time:type_name -> google.protobuf.Timestamp
@@ -3600,48 +3645,50 @@ var file_raftchat_v1_message_proto_depIdxs = []int32{
 	23, // 26: raftchat.v1.Highlights.ranges:type_name -> raftchat.v1.TextRange
 	5,  // 27: raftchat.v1.UpdateMessageRequest.attachments:type_name -> raftchat.v1.Attachment
 	3,  // 28: raftchat.v1.UpdateMessageResponse.message:type_name -> raftchat.v1.Message
-	3,  // 29: raftchat.v1.ReactResponse.message:type_name -> raftchat.v1.Message
-	7,  // 30: raftchat.v1.ListReactionsResponse.users:type_name -> raftchat.v1.UserReactions
-	3,  // 31: raftchat.v1.Report.message:type_name -> raftchat.v1.Message
-	3,  // 32: raftchat.v1.Report.context:type_name -> raftchat.v1.Message
-	3,  // 33: raftchat.v1.ListSavedMessagesResponse.messages:type_name -> raftchat.v1.Message
-	9,  // 34: raftchat.v1.MessageService.Send:input_type -> raftchat.v1.SendRequest
-	11, // 35: raftchat.v1.MessageService.AppendMessage:input_type -> raftchat.v1.AppendMessageRequest
-	13, // 36: raftchat.v1.MessageService.StopMessage:input_type -> raftchat.v1.StopMessageRequest
-	16, // 37: raftchat.v1.MessageService.ListMessages:input_type -> raftchat.v1.ListMessagesRequest
-	18, // 38: raftchat.v1.MessageService.BatchGetMessages:input_type -> raftchat.v1.BatchGetMessagesRequest
-	20, // 39: raftchat.v1.MessageService.SearchMessages:input_type -> raftchat.v1.SearchMessagesRequest
-	24, // 40: raftchat.v1.MessageService.UpdateMessage:input_type -> raftchat.v1.UpdateMessageRequest
-	26, // 41: raftchat.v1.MessageService.DeleteMessages:input_type -> raftchat.v1.DeleteMessagesRequest
-	28, // 42: raftchat.v1.MessageService.React:input_type -> raftchat.v1.ReactRequest
-	30, // 43: raftchat.v1.MessageService.ListReactions:input_type -> raftchat.v1.ListReactionsRequest
-	32, // 44: raftchat.v1.MessageService.PinMessage:input_type -> raftchat.v1.PinMessageRequest
-	34, // 45: raftchat.v1.MessageService.SaveMessage:input_type -> raftchat.v1.SaveMessageRequest
-	39, // 46: raftchat.v1.MessageService.ListSavedMessages:input_type -> raftchat.v1.ListSavedMessagesRequest
-	36, // 47: raftchat.v1.MessageService.ReportMessage:input_type -> raftchat.v1.ReportMessageRequest
-	41, // 48: raftchat.v1.MessageService.HideMessages:input_type -> raftchat.v1.HideMessagesRequest
-	43, // 49: raftchat.v1.MessageService.MarkRead:input_type -> raftchat.v1.MarkReadRequest
-	10, // 50: raftchat.v1.MessageService.Send:output_type -> raftchat.v1.SendResponse
-	12, // 51: raftchat.v1.MessageService.AppendMessage:output_type -> raftchat.v1.AppendMessageResponse
-	14, // 52: raftchat.v1.MessageService.StopMessage:output_type -> raftchat.v1.StopMessageResponse
-	17, // 53: raftchat.v1.MessageService.ListMessages:output_type -> raftchat.v1.ListMessagesResponse
-	19, // 54: raftchat.v1.MessageService.BatchGetMessages:output_type -> raftchat.v1.BatchGetMessagesResponse
-	21, // 55: raftchat.v1.MessageService.SearchMessages:output_type -> raftchat.v1.SearchMessagesResponse
-	25, // 56: raftchat.v1.MessageService.UpdateMessage:output_type -> raftchat.v1.UpdateMessageResponse
-	27, // 57: raftchat.v1.MessageService.DeleteMessages:output_type -> raftchat.v1.DeleteMessagesResponse
-	29, // 58: raftchat.v1.MessageService.React:output_type -> raftchat.v1.ReactResponse
-	31, // 59: raftchat.v1.MessageService.ListReactions:output_type -> raftchat.v1.ListReactionsResponse
-	33, // 60: raftchat.v1.MessageService.PinMessage:output_type -> raftchat.v1.PinMessageResponse
-	35, // 61: raftchat.v1.MessageService.SaveMessage:output_type -> raftchat.v1.SaveMessageResponse
-	40, // 62: raftchat.v1.MessageService.ListSavedMessages:output_type -> raftchat.v1.ListSavedMessagesResponse
-	37, // 63: raftchat.v1.MessageService.ReportMessage:output_type -> raftchat.v1.ReportMessageResponse
-	42, // 64: raftchat.v1.MessageService.HideMessages:output_type -> raftchat.v1.HideMessagesResponse
-	44, // 65: raftchat.v1.MessageService.MarkRead:output_type -> raftchat.v1.MarkReadResponse
-	50, // [50:66] is the sub-list for method output_type
-	34, // [34:50] is the sub-list for method input_type
-	34, // [34:34] is the sub-list for extension type_name
-	34, // [34:34] is the sub-list for extension extendee
-	0,  // [0:34] is the sub-list for field type_name
+	47, // 29: raftchat.v1.DeleteMessagesRequest.max_age:type_name -> google.protobuf.Duration
+	3,  // 30: raftchat.v1.ReactResponse.message:type_name -> raftchat.v1.Message
+	7,  // 31: raftchat.v1.ListReactionsResponse.users:type_name -> raftchat.v1.UserReactions
+	3,  // 32: raftchat.v1.Report.message:type_name -> raftchat.v1.Message
+	3,  // 33: raftchat.v1.Report.context:type_name -> raftchat.v1.Message
+	3,  // 34: raftchat.v1.Report.versions:type_name -> raftchat.v1.Message
+	3,  // 35: raftchat.v1.ListSavedMessagesResponse.messages:type_name -> raftchat.v1.Message
+	9,  // 36: raftchat.v1.MessageService.Send:input_type -> raftchat.v1.SendRequest
+	11, // 37: raftchat.v1.MessageService.AppendMessage:input_type -> raftchat.v1.AppendMessageRequest
+	13, // 38: raftchat.v1.MessageService.StopMessage:input_type -> raftchat.v1.StopMessageRequest
+	16, // 39: raftchat.v1.MessageService.ListMessages:input_type -> raftchat.v1.ListMessagesRequest
+	18, // 40: raftchat.v1.MessageService.BatchGetMessages:input_type -> raftchat.v1.BatchGetMessagesRequest
+	20, // 41: raftchat.v1.MessageService.SearchMessages:input_type -> raftchat.v1.SearchMessagesRequest
+	24, // 42: raftchat.v1.MessageService.UpdateMessage:input_type -> raftchat.v1.UpdateMessageRequest
+	26, // 43: raftchat.v1.MessageService.DeleteMessages:input_type -> raftchat.v1.DeleteMessagesRequest
+	28, // 44: raftchat.v1.MessageService.React:input_type -> raftchat.v1.ReactRequest
+	30, // 45: raftchat.v1.MessageService.ListReactions:input_type -> raftchat.v1.ListReactionsRequest
+	32, // 46: raftchat.v1.MessageService.PinMessage:input_type -> raftchat.v1.PinMessageRequest
+	34, // 47: raftchat.v1.MessageService.SaveMessage:input_type -> raftchat.v1.SaveMessageRequest
+	39, // 48: raftchat.v1.MessageService.ListSavedMessages:input_type -> raftchat.v1.ListSavedMessagesRequest
+	36, // 49: raftchat.v1.MessageService.ReportMessage:input_type -> raftchat.v1.ReportMessageRequest
+	41, // 50: raftchat.v1.MessageService.HideMessages:input_type -> raftchat.v1.HideMessagesRequest
+	43, // 51: raftchat.v1.MessageService.MarkRead:input_type -> raftchat.v1.MarkReadRequest
+	10, // 52: raftchat.v1.MessageService.Send:output_type -> raftchat.v1.SendResponse
+	12, // 53: raftchat.v1.MessageService.AppendMessage:output_type -> raftchat.v1.AppendMessageResponse
+	14, // 54: raftchat.v1.MessageService.StopMessage:output_type -> raftchat.v1.StopMessageResponse
+	17, // 55: raftchat.v1.MessageService.ListMessages:output_type -> raftchat.v1.ListMessagesResponse
+	19, // 56: raftchat.v1.MessageService.BatchGetMessages:output_type -> raftchat.v1.BatchGetMessagesResponse
+	21, // 57: raftchat.v1.MessageService.SearchMessages:output_type -> raftchat.v1.SearchMessagesResponse
+	25, // 58: raftchat.v1.MessageService.UpdateMessage:output_type -> raftchat.v1.UpdateMessageResponse
+	27, // 59: raftchat.v1.MessageService.DeleteMessages:output_type -> raftchat.v1.DeleteMessagesResponse
+	29, // 60: raftchat.v1.MessageService.React:output_type -> raftchat.v1.ReactResponse
+	31, // 61: raftchat.v1.MessageService.ListReactions:output_type -> raftchat.v1.ListReactionsResponse
+	33, // 62: raftchat.v1.MessageService.PinMessage:output_type -> raftchat.v1.PinMessageResponse
+	35, // 63: raftchat.v1.MessageService.SaveMessage:output_type -> raftchat.v1.SaveMessageResponse
+	40, // 64: raftchat.v1.MessageService.ListSavedMessages:output_type -> raftchat.v1.ListSavedMessagesResponse
+	37, // 65: raftchat.v1.MessageService.ReportMessage:output_type -> raftchat.v1.ReportMessageResponse
+	42, // 66: raftchat.v1.MessageService.HideMessages:output_type -> raftchat.v1.HideMessagesResponse
+	44, // 67: raftchat.v1.MessageService.MarkRead:output_type -> raftchat.v1.MarkReadResponse
+	52, // [52:68] is the sub-list for method output_type
+	36, // [36:52] is the sub-list for method input_type
+	36, // [36:36] is the sub-list for extension type_name
+	36, // [36:36] is the sub-list for extension extendee
+	0,  // [0:36] is the sub-list for field type_name
 }
 
 func init() { file_raftchat_v1_message_proto_init() }

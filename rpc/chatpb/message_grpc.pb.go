@@ -179,6 +179,10 @@ type MessageServiceClient interface {
 	// that are already deleted. If one message cannot be deleted, the call
 	// deletes none.
 	//
+	// With user, a moderator deletes that user's recent messages in the room and
+	// its threads. The call examines up to 100,000 messages, newest first, and
+	// deletes in steps. After an error, call it again to delete the rest.
+	//
 	// Callers: the sender of the messages, the user on whose behalf they were
 	// sent (see Message.requester), and moderators of the room. For a message
 	// with a type, only moderators and a sender who could edit it.
@@ -263,6 +267,9 @@ type MessageServiceClient interface {
 	// Report. The sender is not informed. The caller can also report a message
 	// after hiding it, or after blocking its sender.
 	//
+	// With Room.keeps_versions, the report also has the earlier versions that the
+	// caller could have read, and the caller can report a deleted message.
+	//
 	// The files of the message count for the caller's file quota while the report
 	// keeps them. If they exceed that quota, the report keeps only the text.
 	//
@@ -271,7 +278,8 @@ type MessageServiceClient interface {
 	// Reasons:
 	//
 	//   - NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED).
-	//   - NO_SUCH_MESSAGE (NOT_FOUND) also for a deleted message.
+	//   - NO_SUCH_MESSAGE (NOT_FOUND) also for a deleted message without such a
+	//     version.
 	//   - LIMIT (RESOURCE_EXHAUSTED) after 20 reports on one day (UTC).
 	//
 	// Retry: safe.
@@ -611,6 +619,10 @@ type MessageServiceServer interface {
 	// that are already deleted. If one message cannot be deleted, the call
 	// deletes none.
 	//
+	// With user, a moderator deletes that user's recent messages in the room and
+	// its threads. The call examines up to 100,000 messages, newest first, and
+	// deletes in steps. After an error, call it again to delete the rest.
+	//
 	// Callers: the sender of the messages, the user on whose behalf they were
 	// sent (see Message.requester), and moderators of the room. For a message
 	// with a type, only moderators and a sender who could edit it.
@@ -695,6 +707,9 @@ type MessageServiceServer interface {
 	// Report. The sender is not informed. The caller can also report a message
 	// after hiding it, or after blocking its sender.
 	//
+	// With Room.keeps_versions, the report also has the earlier versions that the
+	// caller could have read, and the caller can report a deleted message.
+	//
 	// The files of the message count for the caller's file quota while the report
 	// keeps them. If they exceed that quota, the report keeps only the text.
 	//
@@ -703,7 +718,8 @@ type MessageServiceServer interface {
 	// Reasons:
 	//
 	//   - NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED).
-	//   - NO_SUCH_MESSAGE (NOT_FOUND) also for a deleted message.
+	//   - NO_SUCH_MESSAGE (NOT_FOUND) also for a deleted message without such a
+	//     version.
 	//   - LIMIT (RESOURCE_EXHAUSTED) after 20 reports on one day (UTC).
 	//
 	// Retry: safe.

@@ -24,6 +24,66 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
+// RestrictionKind is the kind of a Restriction.
+type RestrictionKind int32
+
+const (
+	RestrictionKind_RESTRICTION_KIND_UNSPECIFIED RestrictionKind = 0
+	// The user keeps the role, but each call that other users would see fails
+	// with MUTED: messages, edits, reactions, pins, signals, invitations, changes
+	// of rooms and of other users' roles, and a new display name, avatar or data.
+	// The user can still read, join, leave, report, block and delete.
+	//
+	// A mute in a room covers its threads. It also freezes the profile while the
+	// user is a member, or regardless of that if an operator has imposed it. A
+	// mute everywhere also prevents new rooms.
+	RestrictionKind_RESTRICTION_KIND_MUTE RestrictionKind = 1
+	// In a room, the role BANNED. Its end lets the user join again, but adds
+	// nobody. Everywhere, a disabled account, whose sessions end.
+	RestrictionKind_RESTRICTION_KIND_BAN RestrictionKind = 2
+)
+
+// Enum value maps for RestrictionKind.
+var (
+	RestrictionKind_name = map[int32]string{
+		0: "RESTRICTION_KIND_UNSPECIFIED",
+		1: "RESTRICTION_KIND_MUTE",
+		2: "RESTRICTION_KIND_BAN",
+	}
+	RestrictionKind_value = map[string]int32{
+		"RESTRICTION_KIND_UNSPECIFIED": 0,
+		"RESTRICTION_KIND_MUTE":        1,
+		"RESTRICTION_KIND_BAN":         2,
+	}
+)
+
+func (x RestrictionKind) Enum() *RestrictionKind {
+	p := new(RestrictionKind)
+	*p = x
+	return p
+}
+
+func (x RestrictionKind) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (RestrictionKind) Descriptor() protoreflect.EnumDescriptor {
+	return file_raftchat_v1_room_proto_enumTypes[0].Descriptor()
+}
+
+func (RestrictionKind) Type() protoreflect.EnumType {
+	return &file_raftchat_v1_room_proto_enumTypes[0]
+}
+
+func (x RestrictionKind) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use RestrictionKind.Descriptor instead.
+func (RestrictionKind) EnumDescriptor() ([]byte, []int) {
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{0}
+}
+
 // NotificationLevel selects the messages that notify a user.
 type NotificationLevel int32
 
@@ -68,11 +128,11 @@ func (x NotificationLevel) String() string {
 }
 
 func (NotificationLevel) Descriptor() protoreflect.EnumDescriptor {
-	return file_raftchat_v1_room_proto_enumTypes[0].Descriptor()
+	return file_raftchat_v1_room_proto_enumTypes[1].Descriptor()
 }
 
 func (NotificationLevel) Type() protoreflect.EnumType {
-	return &file_raftchat_v1_room_proto_enumTypes[0]
+	return &file_raftchat_v1_room_proto_enumTypes[1]
 }
 
 func (x NotificationLevel) Number() protoreflect.EnumNumber {
@@ -81,7 +141,7 @@ func (x NotificationLevel) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use NotificationLevel.Descriptor instead.
 func (NotificationLevel) EnumDescriptor() ([]byte, []int) {
-	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{0}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{1}
 }
 
 // RoomKind says who can be a member of a room.
@@ -149,11 +209,11 @@ func (x RoomKind) String() string {
 }
 
 func (RoomKind) Descriptor() protoreflect.EnumDescriptor {
-	return file_raftchat_v1_room_proto_enumTypes[1].Descriptor()
+	return file_raftchat_v1_room_proto_enumTypes[2].Descriptor()
 }
 
 func (RoomKind) Type() protoreflect.EnumType {
-	return &file_raftchat_v1_room_proto_enumTypes[1]
+	return &file_raftchat_v1_room_proto_enumTypes[2]
 }
 
 func (x RoomKind) Number() protoreflect.EnumNumber {
@@ -162,7 +222,7 @@ func (x RoomKind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use RoomKind.Descriptor instead.
 func (RoomKind) EnumDescriptor() ([]byte, []int) {
-	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{1}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{2}
 }
 
 // MemberRole is the role of a user in a room. Each role includes the
@@ -229,11 +289,11 @@ func (x MemberRole) String() string {
 }
 
 func (MemberRole) Descriptor() protoreflect.EnumDescriptor {
-	return file_raftchat_v1_room_proto_enumTypes[2].Descriptor()
+	return file_raftchat_v1_room_proto_enumTypes[3].Descriptor()
 }
 
 func (MemberRole) Type() protoreflect.EnumType {
-	return &file_raftchat_v1_room_proto_enumTypes[2]
+	return &file_raftchat_v1_room_proto_enumTypes[3]
 }
 
 func (x MemberRole) Number() protoreflect.EnumNumber {
@@ -242,7 +302,7 @@ func (x MemberRole) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use MemberRole.Descriptor instead.
 func (MemberRole) EnumDescriptor() ([]byte, []int) {
-	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{2}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{3}
 }
 
 // Room is a conversation.
@@ -348,7 +408,15 @@ type Room struct {
 	LegalHold bool `protobuf:"varint,56,opt,name=legal_hold,json=legalHold,proto3" json:"legal_hold,omitempty"`
 	// Whether the room keeps no versions any more, but still has some. Only set in
 	// the lists of operators.
-	HasVersions   bool `protobuf:"varint,60,opt,name=has_versions,json=hasVersions,proto3" json:"has_versions,omitempty"`
+	HasVersions bool `protobuf:"varint,60,opt,name=has_versions,json=hasVersions,proto3" json:"has_versions,omitempty"`
+	// The caller's ban from the room, or else the caller's mute in it or in the
+	// parent of this thread. Not set in events, or for a ban by SetRole. See
+	// Account.restriction for a mute that applies everywhere.
+	Restriction *Restriction `protobuf:"bytes,70,opt,name=restriction,proto3" json:"restriction,omitempty"`
+	// The time after its last message at which the cluster deletes the room; see
+	// raftchat.admin.v1.EnsureRoomRequest.delete_after. Not set for a room that
+	// stays, or for a thread.
+	DeleteAfter   *durationpb.Duration `protobuf:"bytes,71,opt,name=delete_after,json=deleteAfter,proto3" json:"delete_after,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -593,6 +661,140 @@ func (x *Room) GetHasVersions() bool {
 	return false
 }
 
+func (x *Room) GetRestriction() *Restriction {
+	if x != nil {
+		return x.Restriction
+	}
+	return nil
+}
+
+func (x *Room) GetDeleteAfter() *durationpb.Duration {
+	if x != nil {
+		return x.DeleteAfter
+	}
+	return nil
+}
+
+// Restriction is a mute or a ban of a user, in a room or everywhere. A user can
+// have one of each kind in each place. Only that user, the room's moderators,
+// operators and the application learn its reason.
+//
+// A restriction ends by the clock of the cluster, at the same moment on all
+// nodes. It outlasts leaving the room, a restore, and an export with its
+// import.
+type Restriction struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// What the user cannot do.
+	Kind RestrictionKind `protobuf:"varint,1,opt,name=kind,proto3,enum=raftchat.v1.RestrictionKind" json:"kind,omitempty"`
+	// The name of the restricted user.
+	User string `protobuf:"bytes,2,opt,name=user,proto3" json:"user,omitempty"`
+	// Empty if the restriction applies everywhere.
+	RoomId string `protobuf:"bytes,3,opt,name=room_id,json=roomId,proto3" json:"room_id,omitempty"`
+	// Not set if the restriction lasts until it is lifted.
+	EndTime *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=end_time,json=endTime,proto3" json:"end_time,omitempty"`
+	// Plain text of at most 1,024 bytes, or empty. A user does not see the reason
+	// of a moderator whom that user blocks.
+	Reason string `protobuf:"bytes,5,opt,name=reason,proto3" json:"reason,omitempty"`
+	// Not set for a ban by SetRole, or for an account that UpdateAccount has
+	// disabled.
+	CreateTime *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=create_time,json=createTime,proto3" json:"create_time,omitempty"`
+	// The user who has imposed the restriction. Empty for the application, and if
+	// the account is deleted. The restricted user does not learn this field or
+	// the next one.
+	Moderator string `protobuf:"bytes,7,opt,name=moderator,proto3" json:"moderator,omitempty"`
+	// The lowest role that may lift the restriction: MODERATOR or OWNER, or
+	// NOBODY if only an operator may.
+	RestrictedBy  MemberRole `protobuf:"varint,8,opt,name=restricted_by,json=restrictedBy,proto3,enum=raftchat.v1.MemberRole" json:"restricted_by,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Restriction) Reset() {
+	*x = Restriction{}
+	mi := &file_raftchat_v1_room_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Restriction) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Restriction) ProtoMessage() {}
+
+func (x *Restriction) ProtoReflect() protoreflect.Message {
+	mi := &file_raftchat_v1_room_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Restriction.ProtoReflect.Descriptor instead.
+func (*Restriction) Descriptor() ([]byte, []int) {
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *Restriction) GetKind() RestrictionKind {
+	if x != nil {
+		return x.Kind
+	}
+	return RestrictionKind_RESTRICTION_KIND_UNSPECIFIED
+}
+
+func (x *Restriction) GetUser() string {
+	if x != nil {
+		return x.User
+	}
+	return ""
+}
+
+func (x *Restriction) GetRoomId() string {
+	if x != nil {
+		return x.RoomId
+	}
+	return ""
+}
+
+func (x *Restriction) GetEndTime() *timestamppb.Timestamp {
+	if x != nil {
+		return x.EndTime
+	}
+	return nil
+}
+
+func (x *Restriction) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *Restriction) GetCreateTime() *timestamppb.Timestamp {
+	if x != nil {
+		return x.CreateTime
+	}
+	return nil
+}
+
+func (x *Restriction) GetModerator() string {
+	if x != nil {
+		return x.Moderator
+	}
+	return ""
+}
+
+func (x *Restriction) GetRestrictedBy() MemberRole {
+	if x != nil {
+		return x.RestrictedBy
+	}
+	return MemberRole_MEMBER_ROLE_UNSPECIFIED
+}
+
 // NotificationSettings determine which messages of a room notify one user. They
 // do not change the unread counts. A thread has settings of its own. But while
 // its room is muted, by mute_end_time or by the level NONE, so is the thread.
@@ -613,7 +815,7 @@ type NotificationSettings struct {
 
 func (x *NotificationSettings) Reset() {
 	*x = NotificationSettings{}
-	mi := &file_raftchat_v1_room_proto_msgTypes[1]
+	mi := &file_raftchat_v1_room_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -625,7 +827,7 @@ func (x *NotificationSettings) String() string {
 func (*NotificationSettings) ProtoMessage() {}
 
 func (x *NotificationSettings) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_v1_room_proto_msgTypes[1]
+	mi := &file_raftchat_v1_room_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -638,7 +840,7 @@ func (x *NotificationSettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotificationSettings.ProtoReflect.Descriptor instead.
 func (*NotificationSettings) Descriptor() ([]byte, []int) {
-	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{1}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *NotificationSettings) GetLevel() NotificationLevel {
@@ -712,13 +914,17 @@ type Rules struct {
 	ThreadReply MemberRole `protobuf:"varint,10,opt,name=thread_reply,json=threadReply,proto3,enum=raftchat.v1.MemberRole" json:"thread_reply,omitempty"`
 	// Guests can join this public room without an invitation.
 	GuestsAllowed bool `protobuf:"varint,11,opt,name=guests_allowed,json=guestsAllowed,proto3" json:"guests_allowed,omitempty"`
+	// Change slow_mode, with an UpdateRoomRequest that has only this rule in its
+	// rules_mask and changes nothing else. The default is MODERATOR, but NOBODY
+	// in a room with a key. The owner always may.
+	SetSlowMode   MemberRole `protobuf:"varint,20,opt,name=set_slow_mode,json=setSlowMode,proto3,enum=raftchat.v1.MemberRole" json:"set_slow_mode,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Rules) Reset() {
 	*x = Rules{}
-	mi := &file_raftchat_v1_room_proto_msgTypes[2]
+	mi := &file_raftchat_v1_room_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -730,7 +936,7 @@ func (x *Rules) String() string {
 func (*Rules) ProtoMessage() {}
 
 func (x *Rules) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_v1_room_proto_msgTypes[2]
+	mi := &file_raftchat_v1_room_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -743,7 +949,7 @@ func (x *Rules) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rules.ProtoReflect.Descriptor instead.
 func (*Rules) Descriptor() ([]byte, []int) {
-	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{2}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *Rules) GetSend() MemberRole {
@@ -823,6 +1029,13 @@ func (x *Rules) GetGuestsAllowed() bool {
 	return false
 }
 
+func (x *Rules) GetSetSlowMode() MemberRole {
+	if x != nil {
+		return x.SetSlowMode
+	}
+	return MemberRole_MEMBER_ROLE_UNSPECIFIED
+}
+
 // Expectation keeps a request from acting on a state that its user has not seen.
 // For example, "revoke the invitation" expects the role INVITED, and so cannot
 // remove a user who has joined meanwhile.
@@ -848,7 +1061,7 @@ type Expectation struct {
 
 func (x *Expectation) Reset() {
 	*x = Expectation{}
-	mi := &file_raftchat_v1_room_proto_msgTypes[3]
+	mi := &file_raftchat_v1_room_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -860,7 +1073,7 @@ func (x *Expectation) String() string {
 func (*Expectation) ProtoMessage() {}
 
 func (x *Expectation) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_v1_room_proto_msgTypes[3]
+	mi := &file_raftchat_v1_room_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -873,7 +1086,7 @@ func (x *Expectation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Expectation.ProtoReflect.Descriptor instead.
 func (*Expectation) Descriptor() ([]byte, []int) {
-	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{3}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *Expectation) GetRole() MemberRole {
@@ -925,7 +1138,7 @@ type Consequences struct {
 
 func (x *Consequences) Reset() {
 	*x = Consequences{}
-	mi := &file_raftchat_v1_room_proto_msgTypes[4]
+	mi := &file_raftchat_v1_room_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -937,7 +1150,7 @@ func (x *Consequences) String() string {
 func (*Consequences) ProtoMessage() {}
 
 func (x *Consequences) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_v1_room_proto_msgTypes[4]
+	mi := &file_raftchat_v1_room_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -950,7 +1163,7 @@ func (x *Consequences) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Consequences.ProtoReflect.Descriptor instead.
 func (*Consequences) Descriptor() ([]byte, []int) {
-	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{4}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *Consequences) GetDeletesRoom() bool {
@@ -1005,7 +1218,7 @@ type PreviewChangeRequest struct {
 
 func (x *PreviewChangeRequest) Reset() {
 	*x = PreviewChangeRequest{}
-	mi := &file_raftchat_v1_room_proto_msgTypes[5]
+	mi := &file_raftchat_v1_room_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1017,7 +1230,7 @@ func (x *PreviewChangeRequest) String() string {
 func (*PreviewChangeRequest) ProtoMessage() {}
 
 func (x *PreviewChangeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_v1_room_proto_msgTypes[5]
+	mi := &file_raftchat_v1_room_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1030,7 +1243,7 @@ func (x *PreviewChangeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PreviewChangeRequest.ProtoReflect.Descriptor instead.
 func (*PreviewChangeRequest) Descriptor() ([]byte, []int) {
-	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{5}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *PreviewChangeRequest) GetChange() isPreviewChangeRequest_Change {
@@ -1116,7 +1329,7 @@ type PreviewChangeResponse struct {
 
 func (x *PreviewChangeResponse) Reset() {
 	*x = PreviewChangeResponse{}
-	mi := &file_raftchat_v1_room_proto_msgTypes[6]
+	mi := &file_raftchat_v1_room_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1128,7 +1341,7 @@ func (x *PreviewChangeResponse) String() string {
 func (*PreviewChangeResponse) ProtoMessage() {}
 
 func (x *PreviewChangeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_v1_room_proto_msgTypes[6]
+	mi := &file_raftchat_v1_room_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1141,7 +1354,7 @@ func (x *PreviewChangeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PreviewChangeResponse.ProtoReflect.Descriptor instead.
 func (*PreviewChangeResponse) Descriptor() ([]byte, []int) {
-	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{6}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *PreviewChangeResponse) GetExpected() *Expectation {
@@ -1169,7 +1382,7 @@ type OpenDirectRoomRequest struct {
 
 func (x *OpenDirectRoomRequest) Reset() {
 	*x = OpenDirectRoomRequest{}
-	mi := &file_raftchat_v1_room_proto_msgTypes[7]
+	mi := &file_raftchat_v1_room_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1181,7 +1394,7 @@ func (x *OpenDirectRoomRequest) String() string {
 func (*OpenDirectRoomRequest) ProtoMessage() {}
 
 func (x *OpenDirectRoomRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_v1_room_proto_msgTypes[7]
+	mi := &file_raftchat_v1_room_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1194,7 +1407,7 @@ func (x *OpenDirectRoomRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenDirectRoomRequest.ProtoReflect.Descriptor instead.
 func (*OpenDirectRoomRequest) Descriptor() ([]byte, []int) {
-	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{7}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *OpenDirectRoomRequest) GetOperationId() string {
@@ -1221,7 +1434,7 @@ type OpenDirectRoomResponse struct {
 
 func (x *OpenDirectRoomResponse) Reset() {
 	*x = OpenDirectRoomResponse{}
-	mi := &file_raftchat_v1_room_proto_msgTypes[8]
+	mi := &file_raftchat_v1_room_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1233,7 +1446,7 @@ func (x *OpenDirectRoomResponse) String() string {
 func (*OpenDirectRoomResponse) ProtoMessage() {}
 
 func (x *OpenDirectRoomResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_v1_room_proto_msgTypes[8]
+	mi := &file_raftchat_v1_room_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1246,7 +1459,7 @@ func (x *OpenDirectRoomResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenDirectRoomResponse.ProtoReflect.Descriptor instead.
 func (*OpenDirectRoomResponse) Descriptor() ([]byte, []int) {
-	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{8}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *OpenDirectRoomResponse) GetRoom() *Room {
@@ -1281,7 +1494,7 @@ type CreateRoomRequest struct {
 
 func (x *CreateRoomRequest) Reset() {
 	*x = CreateRoomRequest{}
-	mi := &file_raftchat_v1_room_proto_msgTypes[9]
+	mi := &file_raftchat_v1_room_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1293,7 +1506,7 @@ func (x *CreateRoomRequest) String() string {
 func (*CreateRoomRequest) ProtoMessage() {}
 
 func (x *CreateRoomRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_v1_room_proto_msgTypes[9]
+	mi := &file_raftchat_v1_room_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1306,7 +1519,7 @@ func (x *CreateRoomRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateRoomRequest.ProtoReflect.Descriptor instead.
 func (*CreateRoomRequest) Descriptor() ([]byte, []int) {
-	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{9}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *CreateRoomRequest) GetOperationId() string {
@@ -1375,7 +1588,7 @@ type CreateRoomResponse struct {
 
 func (x *CreateRoomResponse) Reset() {
 	*x = CreateRoomResponse{}
-	mi := &file_raftchat_v1_room_proto_msgTypes[10]
+	mi := &file_raftchat_v1_room_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1387,7 +1600,7 @@ func (x *CreateRoomResponse) String() string {
 func (*CreateRoomResponse) ProtoMessage() {}
 
 func (x *CreateRoomResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_v1_room_proto_msgTypes[10]
+	mi := &file_raftchat_v1_room_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1400,7 +1613,7 @@ func (x *CreateRoomResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateRoomResponse.ProtoReflect.Descriptor instead.
 func (*CreateRoomResponse) Descriptor() ([]byte, []int) {
-	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{10}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *CreateRoomResponse) GetRoom() *Room {
@@ -1422,7 +1635,7 @@ type GetRoomRequest struct {
 
 func (x *GetRoomRequest) Reset() {
 	*x = GetRoomRequest{}
-	mi := &file_raftchat_v1_room_proto_msgTypes[11]
+	mi := &file_raftchat_v1_room_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1434,7 +1647,7 @@ func (x *GetRoomRequest) String() string {
 func (*GetRoomRequest) ProtoMessage() {}
 
 func (x *GetRoomRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_v1_room_proto_msgTypes[11]
+	mi := &file_raftchat_v1_room_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1447,7 +1660,7 @@ func (x *GetRoomRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetRoomRequest.ProtoReflect.Descriptor instead.
 func (*GetRoomRequest) Descriptor() ([]byte, []int) {
-	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{11}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *GetRoomRequest) GetRoomId() string {
@@ -1474,7 +1687,7 @@ type GetRoomResponse struct {
 
 func (x *GetRoomResponse) Reset() {
 	*x = GetRoomResponse{}
-	mi := &file_raftchat_v1_room_proto_msgTypes[12]
+	mi := &file_raftchat_v1_room_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1486,7 +1699,7 @@ func (x *GetRoomResponse) String() string {
 func (*GetRoomResponse) ProtoMessage() {}
 
 func (x *GetRoomResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_v1_room_proto_msgTypes[12]
+	mi := &file_raftchat_v1_room_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1499,7 +1712,7 @@ func (x *GetRoomResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetRoomResponse.ProtoReflect.Descriptor instead.
 func (*GetRoomResponse) Descriptor() ([]byte, []int) {
-	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{12}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *GetRoomResponse) GetRoom() *Room {
@@ -1540,7 +1753,7 @@ type UpdateRoomRequest struct {
 
 func (x *UpdateRoomRequest) Reset() {
 	*x = UpdateRoomRequest{}
-	mi := &file_raftchat_v1_room_proto_msgTypes[13]
+	mi := &file_raftchat_v1_room_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1552,7 +1765,7 @@ func (x *UpdateRoomRequest) String() string {
 func (*UpdateRoomRequest) ProtoMessage() {}
 
 func (x *UpdateRoomRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_v1_room_proto_msgTypes[13]
+	mi := &file_raftchat_v1_room_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1565,7 +1778,7 @@ func (x *UpdateRoomRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateRoomRequest.ProtoReflect.Descriptor instead.
 func (*UpdateRoomRequest) Descriptor() ([]byte, []int) {
-	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{13}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *UpdateRoomRequest) GetOperationId() string {
@@ -1648,7 +1861,7 @@ type UpdateRoomResponse struct {
 
 func (x *UpdateRoomResponse) Reset() {
 	*x = UpdateRoomResponse{}
-	mi := &file_raftchat_v1_room_proto_msgTypes[14]
+	mi := &file_raftchat_v1_room_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1660,7 +1873,7 @@ func (x *UpdateRoomResponse) String() string {
 func (*UpdateRoomResponse) ProtoMessage() {}
 
 func (x *UpdateRoomResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_v1_room_proto_msgTypes[14]
+	mi := &file_raftchat_v1_room_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1673,7 +1886,7 @@ func (x *UpdateRoomResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateRoomResponse.ProtoReflect.Descriptor instead.
 func (*UpdateRoomResponse) Descriptor() ([]byte, []int) {
-	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{14}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *UpdateRoomResponse) GetRoom() *Room {
@@ -1703,7 +1916,7 @@ type SetRoleRequest struct {
 
 func (x *SetRoleRequest) Reset() {
 	*x = SetRoleRequest{}
-	mi := &file_raftchat_v1_room_proto_msgTypes[15]
+	mi := &file_raftchat_v1_room_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1715,7 +1928,7 @@ func (x *SetRoleRequest) String() string {
 func (*SetRoleRequest) ProtoMessage() {}
 
 func (x *SetRoleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_v1_room_proto_msgTypes[15]
+	mi := &file_raftchat_v1_room_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1728,7 +1941,7 @@ func (x *SetRoleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRoleRequest.ProtoReflect.Descriptor instead.
 func (*SetRoleRequest) Descriptor() ([]byte, []int) {
-	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{15}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *SetRoleRequest) GetOperationId() string {
@@ -1781,7 +1994,7 @@ type SetRoleResponse struct {
 
 func (x *SetRoleResponse) Reset() {
 	*x = SetRoleResponse{}
-	mi := &file_raftchat_v1_room_proto_msgTypes[16]
+	mi := &file_raftchat_v1_room_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1793,7 +2006,7 @@ func (x *SetRoleResponse) String() string {
 func (*SetRoleResponse) ProtoMessage() {}
 
 func (x *SetRoleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_v1_room_proto_msgTypes[16]
+	mi := &file_raftchat_v1_room_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1806,7 +2019,276 @@ func (x *SetRoleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRoleResponse.ProtoReflect.Descriptor instead.
 func (*SetRoleResponse) Descriptor() ([]byte, []int) {
-	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{16}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{17}
+}
+
+type RestrictRequest struct {
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	OperationId string                 `protobuf:"bytes,1,opt,name=operation_id,json=operationId,proto3" json:"operation_id,omitempty"`
+	RoomId      string                 `protobuf:"bytes,2,opt,name=room_id,json=roomId,proto3" json:"room_id,omitempty"`
+	// The name of the user.
+	User string `protobuf:"bytes,3,opt,name=user,proto3" json:"user,omitempty"`
+	// MUTE or BAN, also with lift.
+	Kind RestrictionKind `protobuf:"varint,4,opt,name=kind,proto3,enum=raftchat.v1.RestrictionKind" json:"kind,omitempty"`
+	// From a second to 3,650 days. If it is not set or 0, the restriction lasts
+	// until it is lifted.
+	Duration *durationpb.Duration `protobuf:"bytes,5,opt,name=duration,proto3" json:"duration,omitempty"`
+	// Plain text that the user sees, at most 1,024 bytes. It may be empty.
+	Reason string `protobuf:"bytes,6,opt,name=reason,proto3" json:"reason,omitempty"`
+	// Lift the restriction of this kind, if there is one. duration and reason
+	// must not be set.
+	Lift          bool `protobuf:"varint,7,opt,name=lift,proto3" json:"lift,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RestrictRequest) Reset() {
+	*x = RestrictRequest{}
+	mi := &file_raftchat_v1_room_proto_msgTypes[18]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RestrictRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RestrictRequest) ProtoMessage() {}
+
+func (x *RestrictRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_raftchat_v1_room_proto_msgTypes[18]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RestrictRequest.ProtoReflect.Descriptor instead.
+func (*RestrictRequest) Descriptor() ([]byte, []int) {
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{18}
+}
+
+func (x *RestrictRequest) GetOperationId() string {
+	if x != nil {
+		return x.OperationId
+	}
+	return ""
+}
+
+func (x *RestrictRequest) GetRoomId() string {
+	if x != nil {
+		return x.RoomId
+	}
+	return ""
+}
+
+func (x *RestrictRequest) GetUser() string {
+	if x != nil {
+		return x.User
+	}
+	return ""
+}
+
+func (x *RestrictRequest) GetKind() RestrictionKind {
+	if x != nil {
+		return x.Kind
+	}
+	return RestrictionKind_RESTRICTION_KIND_UNSPECIFIED
+}
+
+func (x *RestrictRequest) GetDuration() *durationpb.Duration {
+	if x != nil {
+		return x.Duration
+	}
+	return nil
+}
+
+func (x *RestrictRequest) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *RestrictRequest) GetLift() bool {
+	if x != nil {
+		return x.Lift
+	}
+	return false
+}
+
+type RestrictResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The user's restriction of this kind after the call. Not set if there is
+	// none.
+	Restriction   *Restriction `protobuf:"bytes,1,opt,name=restriction,proto3" json:"restriction,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RestrictResponse) Reset() {
+	*x = RestrictResponse{}
+	mi := &file_raftchat_v1_room_proto_msgTypes[19]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RestrictResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RestrictResponse) ProtoMessage() {}
+
+func (x *RestrictResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_raftchat_v1_room_proto_msgTypes[19]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RestrictResponse.ProtoReflect.Descriptor instead.
+func (*RestrictResponse) Descriptor() ([]byte, []int) {
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{19}
+}
+
+func (x *RestrictResponse) GetRestriction() *Restriction {
+	if x != nil {
+		return x.Restriction
+	}
+	return nil
+}
+
+type ListRestrictionsRequest struct {
+	state     protoimpl.MessageState `protogen:"open.v1"`
+	RoomId    string                 `protobuf:"bytes,1,opt,name=room_id,json=roomId,proto3" json:"room_id,omitempty"`
+	PageSize  int32                  `protobuf:"varint,2,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
+	PageToken string                 `protobuf:"bytes,3,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
+	// List only the restrictions of this user.
+	User          string `protobuf:"bytes,4,opt,name=user,proto3" json:"user,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListRestrictionsRequest) Reset() {
+	*x = ListRestrictionsRequest{}
+	mi := &file_raftchat_v1_room_proto_msgTypes[20]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListRestrictionsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListRestrictionsRequest) ProtoMessage() {}
+
+func (x *ListRestrictionsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_raftchat_v1_room_proto_msgTypes[20]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListRestrictionsRequest.ProtoReflect.Descriptor instead.
+func (*ListRestrictionsRequest) Descriptor() ([]byte, []int) {
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{20}
+}
+
+func (x *ListRestrictionsRequest) GetRoomId() string {
+	if x != nil {
+		return x.RoomId
+	}
+	return ""
+}
+
+func (x *ListRestrictionsRequest) GetPageSize() int32 {
+	if x != nil {
+		return x.PageSize
+	}
+	return 0
+}
+
+func (x *ListRestrictionsRequest) GetPageToken() string {
+	if x != nil {
+		return x.PageToken
+	}
+	return ""
+}
+
+func (x *ListRestrictionsRequest) GetUser() string {
+	if x != nil {
+		return x.User
+	}
+	return ""
+}
+
+type ListRestrictionsResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// In the order that the method describes.
+	Restrictions []*Restriction `protobuf:"bytes,1,rep,name=restrictions,proto3" json:"restrictions,omitempty"`
+	// See ListAccountsResponse: a page may be short or empty although more pages
+	// follow.
+	NextPageToken string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListRestrictionsResponse) Reset() {
+	*x = ListRestrictionsResponse{}
+	mi := &file_raftchat_v1_room_proto_msgTypes[21]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListRestrictionsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListRestrictionsResponse) ProtoMessage() {}
+
+func (x *ListRestrictionsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_raftchat_v1_room_proto_msgTypes[21]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListRestrictionsResponse.ProtoReflect.Descriptor instead.
+func (*ListRestrictionsResponse) Descriptor() ([]byte, []int) {
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{21}
+}
+
+func (x *ListRestrictionsResponse) GetRestrictions() []*Restriction {
+	if x != nil {
+		return x.Restrictions
+	}
+	return nil
+}
+
+func (x *ListRestrictionsResponse) GetNextPageToken() string {
+	if x != nil {
+		return x.NextPageToken
+	}
+	return ""
 }
 
 type DeleteRoomRequest struct {
@@ -1821,7 +2303,7 @@ type DeleteRoomRequest struct {
 
 func (x *DeleteRoomRequest) Reset() {
 	*x = DeleteRoomRequest{}
-	mi := &file_raftchat_v1_room_proto_msgTypes[17]
+	mi := &file_raftchat_v1_room_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1833,7 +2315,7 @@ func (x *DeleteRoomRequest) String() string {
 func (*DeleteRoomRequest) ProtoMessage() {}
 
 func (x *DeleteRoomRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_v1_room_proto_msgTypes[17]
+	mi := &file_raftchat_v1_room_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1846,7 +2328,7 @@ func (x *DeleteRoomRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteRoomRequest.ProtoReflect.Descriptor instead.
 func (*DeleteRoomRequest) Descriptor() ([]byte, []int) {
-	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{17}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *DeleteRoomRequest) GetOperationId() string {
@@ -1878,7 +2360,7 @@ type DeleteRoomResponse struct {
 
 func (x *DeleteRoomResponse) Reset() {
 	*x = DeleteRoomResponse{}
-	mi := &file_raftchat_v1_room_proto_msgTypes[18]
+	mi := &file_raftchat_v1_room_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1890,7 +2372,7 @@ func (x *DeleteRoomResponse) String() string {
 func (*DeleteRoomResponse) ProtoMessage() {}
 
 func (x *DeleteRoomResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_v1_room_proto_msgTypes[18]
+	mi := &file_raftchat_v1_room_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1903,7 +2385,7 @@ func (x *DeleteRoomResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteRoomResponse.ProtoReflect.Descriptor instead.
 func (*DeleteRoomResponse) Descriptor() ([]byte, []int) {
-	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{18}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{23}
 }
 
 type JoinRoomRequest struct {
@@ -1920,7 +2402,7 @@ type JoinRoomRequest struct {
 
 func (x *JoinRoomRequest) Reset() {
 	*x = JoinRoomRequest{}
-	mi := &file_raftchat_v1_room_proto_msgTypes[19]
+	mi := &file_raftchat_v1_room_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1932,7 +2414,7 @@ func (x *JoinRoomRequest) String() string {
 func (*JoinRoomRequest) ProtoMessage() {}
 
 func (x *JoinRoomRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_v1_room_proto_msgTypes[19]
+	mi := &file_raftchat_v1_room_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1945,7 +2427,7 @@ func (x *JoinRoomRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinRoomRequest.ProtoReflect.Descriptor instead.
 func (*JoinRoomRequest) Descriptor() ([]byte, []int) {
-	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{19}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *JoinRoomRequest) GetOperationId() string {
@@ -2007,7 +2489,7 @@ type JoinRoomResponse struct {
 
 func (x *JoinRoomResponse) Reset() {
 	*x = JoinRoomResponse{}
-	mi := &file_raftchat_v1_room_proto_msgTypes[20]
+	mi := &file_raftchat_v1_room_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2019,7 +2501,7 @@ func (x *JoinRoomResponse) String() string {
 func (*JoinRoomResponse) ProtoMessage() {}
 
 func (x *JoinRoomResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_v1_room_proto_msgTypes[20]
+	mi := &file_raftchat_v1_room_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2032,7 +2514,7 @@ func (x *JoinRoomResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinRoomResponse.ProtoReflect.Descriptor instead.
 func (*JoinRoomResponse) Descriptor() ([]byte, []int) {
-	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{20}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *JoinRoomResponse) GetRoom() *Room {
@@ -2054,7 +2536,7 @@ type LeaveRoomRequest struct {
 
 func (x *LeaveRoomRequest) Reset() {
 	*x = LeaveRoomRequest{}
-	mi := &file_raftchat_v1_room_proto_msgTypes[21]
+	mi := &file_raftchat_v1_room_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2066,7 +2548,7 @@ func (x *LeaveRoomRequest) String() string {
 func (*LeaveRoomRequest) ProtoMessage() {}
 
 func (x *LeaveRoomRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_v1_room_proto_msgTypes[21]
+	mi := &file_raftchat_v1_room_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2079,7 +2561,7 @@ func (x *LeaveRoomRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaveRoomRequest.ProtoReflect.Descriptor instead.
 func (*LeaveRoomRequest) Descriptor() ([]byte, []int) {
-	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{21}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *LeaveRoomRequest) GetOperationId() string {
@@ -2111,7 +2593,7 @@ type LeaveRoomResponse struct {
 
 func (x *LeaveRoomResponse) Reset() {
 	*x = LeaveRoomResponse{}
-	mi := &file_raftchat_v1_room_proto_msgTypes[22]
+	mi := &file_raftchat_v1_room_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2123,7 +2605,7 @@ func (x *LeaveRoomResponse) String() string {
 func (*LeaveRoomResponse) ProtoMessage() {}
 
 func (x *LeaveRoomResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_v1_room_proto_msgTypes[22]
+	mi := &file_raftchat_v1_room_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2136,7 +2618,7 @@ func (x *LeaveRoomResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaveRoomResponse.ProtoReflect.Descriptor instead.
 func (*LeaveRoomResponse) Descriptor() ([]byte, []int) {
-	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{22}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{27}
 }
 
 type ArchiveRoomRequest struct {
@@ -2151,7 +2633,7 @@ type ArchiveRoomRequest struct {
 
 func (x *ArchiveRoomRequest) Reset() {
 	*x = ArchiveRoomRequest{}
-	mi := &file_raftchat_v1_room_proto_msgTypes[23]
+	mi := &file_raftchat_v1_room_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2163,7 +2645,7 @@ func (x *ArchiveRoomRequest) String() string {
 func (*ArchiveRoomRequest) ProtoMessage() {}
 
 func (x *ArchiveRoomRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_v1_room_proto_msgTypes[23]
+	mi := &file_raftchat_v1_room_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2176,7 +2658,7 @@ func (x *ArchiveRoomRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveRoomRequest.ProtoReflect.Descriptor instead.
 func (*ArchiveRoomRequest) Descriptor() ([]byte, []int) {
-	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{23}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *ArchiveRoomRequest) GetOperationId() string {
@@ -2208,7 +2690,7 @@ type ArchiveRoomResponse struct {
 
 func (x *ArchiveRoomResponse) Reset() {
 	*x = ArchiveRoomResponse{}
-	mi := &file_raftchat_v1_room_proto_msgTypes[24]
+	mi := &file_raftchat_v1_room_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2220,7 +2702,7 @@ func (x *ArchiveRoomResponse) String() string {
 func (*ArchiveRoomResponse) ProtoMessage() {}
 
 func (x *ArchiveRoomResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_v1_room_proto_msgTypes[24]
+	mi := &file_raftchat_v1_room_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2233,7 +2715,7 @@ func (x *ArchiveRoomResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveRoomResponse.ProtoReflect.Descriptor instead.
 func (*ArchiveRoomResponse) Descriptor() ([]byte, []int) {
-	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{24}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{29}
 }
 
 type GetUnreadCountRequest struct {
@@ -2244,7 +2726,7 @@ type GetUnreadCountRequest struct {
 
 func (x *GetUnreadCountRequest) Reset() {
 	*x = GetUnreadCountRequest{}
-	mi := &file_raftchat_v1_room_proto_msgTypes[25]
+	mi := &file_raftchat_v1_room_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2256,7 +2738,7 @@ func (x *GetUnreadCountRequest) String() string {
 func (*GetUnreadCountRequest) ProtoMessage() {}
 
 func (x *GetUnreadCountRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_v1_room_proto_msgTypes[25]
+	mi := &file_raftchat_v1_room_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2269,7 +2751,7 @@ func (x *GetUnreadCountRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetUnreadCountRequest.ProtoReflect.Descriptor instead.
 func (*GetUnreadCountRequest) Descriptor() ([]byte, []int) {
-	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{25}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{30}
 }
 
 type GetUnreadCountResponse struct {
@@ -2282,7 +2764,7 @@ type GetUnreadCountResponse struct {
 
 func (x *GetUnreadCountResponse) Reset() {
 	*x = GetUnreadCountResponse{}
-	mi := &file_raftchat_v1_room_proto_msgTypes[26]
+	mi := &file_raftchat_v1_room_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2294,7 +2776,7 @@ func (x *GetUnreadCountResponse) String() string {
 func (*GetUnreadCountResponse) ProtoMessage() {}
 
 func (x *GetUnreadCountResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_v1_room_proto_msgTypes[26]
+	mi := &file_raftchat_v1_room_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2307,7 +2789,7 @@ func (x *GetUnreadCountResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetUnreadCountResponse.ProtoReflect.Descriptor instead.
 func (*GetUnreadCountResponse) Descriptor() ([]byte, []int) {
-	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{26}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *GetUnreadCountResponse) GetUnread() uint32 {
@@ -2335,7 +2817,7 @@ type ListRoomsRequest struct {
 
 func (x *ListRoomsRequest) Reset() {
 	*x = ListRoomsRequest{}
-	mi := &file_raftchat_v1_room_proto_msgTypes[27]
+	mi := &file_raftchat_v1_room_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2347,7 +2829,7 @@ func (x *ListRoomsRequest) String() string {
 func (*ListRoomsRequest) ProtoMessage() {}
 
 func (x *ListRoomsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_v1_room_proto_msgTypes[27]
+	mi := &file_raftchat_v1_room_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2360,7 +2842,7 @@ func (x *ListRoomsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRoomsRequest.ProtoReflect.Descriptor instead.
 func (*ListRoomsRequest) Descriptor() ([]byte, []int) {
-	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{27}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *ListRoomsRequest) GetPageSize() int32 {
@@ -2409,7 +2891,7 @@ type ListRoomsResponse struct {
 
 func (x *ListRoomsResponse) Reset() {
 	*x = ListRoomsResponse{}
-	mi := &file_raftchat_v1_room_proto_msgTypes[28]
+	mi := &file_raftchat_v1_room_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2421,7 +2903,7 @@ func (x *ListRoomsResponse) String() string {
 func (*ListRoomsResponse) ProtoMessage() {}
 
 func (x *ListRoomsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_v1_room_proto_msgTypes[28]
+	mi := &file_raftchat_v1_room_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2434,7 +2916,7 @@ func (x *ListRoomsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRoomsResponse.ProtoReflect.Descriptor instead.
 func (*ListRoomsResponse) Descriptor() ([]byte, []int) {
-	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{28}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *ListRoomsResponse) GetRooms() []*Room {
@@ -2470,7 +2952,7 @@ type SearchRoomsRequest struct {
 
 func (x *SearchRoomsRequest) Reset() {
 	*x = SearchRoomsRequest{}
-	mi := &file_raftchat_v1_room_proto_msgTypes[29]
+	mi := &file_raftchat_v1_room_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2482,7 +2964,7 @@ func (x *SearchRoomsRequest) String() string {
 func (*SearchRoomsRequest) ProtoMessage() {}
 
 func (x *SearchRoomsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_v1_room_proto_msgTypes[29]
+	mi := &file_raftchat_v1_room_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2495,7 +2977,7 @@ func (x *SearchRoomsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchRoomsRequest.ProtoReflect.Descriptor instead.
 func (*SearchRoomsRequest) Descriptor() ([]byte, []int) {
-	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{29}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *SearchRoomsRequest) GetPattern() string {
@@ -2532,7 +3014,7 @@ type SearchRoomsResponse struct {
 
 func (x *SearchRoomsResponse) Reset() {
 	*x = SearchRoomsResponse{}
-	mi := &file_raftchat_v1_room_proto_msgTypes[30]
+	mi := &file_raftchat_v1_room_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2544,7 +3026,7 @@ func (x *SearchRoomsResponse) String() string {
 func (*SearchRoomsResponse) ProtoMessage() {}
 
 func (x *SearchRoomsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_v1_room_proto_msgTypes[30]
+	mi := &file_raftchat_v1_room_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2557,7 +3039,7 @@ func (x *SearchRoomsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchRoomsResponse.ProtoReflect.Descriptor instead.
 func (*SearchRoomsResponse) Descriptor() ([]byte, []int) {
-	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{30}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *SearchRoomsResponse) GetRooms() []*Room {
@@ -2598,7 +3080,7 @@ type ListMembersRequest struct {
 
 func (x *ListMembersRequest) Reset() {
 	*x = ListMembersRequest{}
-	mi := &file_raftchat_v1_room_proto_msgTypes[31]
+	mi := &file_raftchat_v1_room_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2610,7 +3092,7 @@ func (x *ListMembersRequest) String() string {
 func (*ListMembersRequest) ProtoMessage() {}
 
 func (x *ListMembersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_v1_room_proto_msgTypes[31]
+	mi := &file_raftchat_v1_room_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2623,7 +3105,7 @@ func (x *ListMembersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMembersRequest.ProtoReflect.Descriptor instead.
 func (*ListMembersRequest) Descriptor() ([]byte, []int) {
-	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{31}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *ListMembersRequest) GetRoomId() string {
@@ -2681,7 +3163,7 @@ type ListMembersResponse struct {
 
 func (x *ListMembersResponse) Reset() {
 	*x = ListMembersResponse{}
-	mi := &file_raftchat_v1_room_proto_msgTypes[32]
+	mi := &file_raftchat_v1_room_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2693,7 +3175,7 @@ func (x *ListMembersResponse) String() string {
 func (*ListMembersResponse) ProtoMessage() {}
 
 func (x *ListMembersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_v1_room_proto_msgTypes[32]
+	mi := &file_raftchat_v1_room_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2706,7 +3188,7 @@ func (x *ListMembersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMembersResponse.ProtoReflect.Descriptor instead.
 func (*ListMembersResponse) Descriptor() ([]byte, []int) {
-	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{32}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *ListMembersResponse) GetMembers() []*Member {
@@ -2738,7 +3220,7 @@ type ListThreadsRequest struct {
 
 func (x *ListThreadsRequest) Reset() {
 	*x = ListThreadsRequest{}
-	mi := &file_raftchat_v1_room_proto_msgTypes[33]
+	mi := &file_raftchat_v1_room_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2750,7 +3232,7 @@ func (x *ListThreadsRequest) String() string {
 func (*ListThreadsRequest) ProtoMessage() {}
 
 func (x *ListThreadsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_v1_room_proto_msgTypes[33]
+	mi := &file_raftchat_v1_room_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2763,7 +3245,7 @@ func (x *ListThreadsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListThreadsRequest.ProtoReflect.Descriptor instead.
 func (*ListThreadsRequest) Descriptor() ([]byte, []int) {
-	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{33}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *ListThreadsRequest) GetRoomId() string {
@@ -2807,7 +3289,7 @@ type ListThreadsResponse struct {
 
 func (x *ListThreadsResponse) Reset() {
 	*x = ListThreadsResponse{}
-	mi := &file_raftchat_v1_room_proto_msgTypes[34]
+	mi := &file_raftchat_v1_room_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2819,7 +3301,7 @@ func (x *ListThreadsResponse) String() string {
 func (*ListThreadsResponse) ProtoMessage() {}
 
 func (x *ListThreadsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_v1_room_proto_msgTypes[34]
+	mi := &file_raftchat_v1_room_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2832,7 +3314,7 @@ func (x *ListThreadsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListThreadsResponse.ProtoReflect.Descriptor instead.
 func (*ListThreadsResponse) Descriptor() ([]byte, []int) {
-	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{34}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *ListThreadsResponse) GetThreads() []*Room {
@@ -2866,7 +3348,7 @@ type UpdateNotificationSettingsRequest struct {
 
 func (x *UpdateNotificationSettingsRequest) Reset() {
 	*x = UpdateNotificationSettingsRequest{}
-	mi := &file_raftchat_v1_room_proto_msgTypes[35]
+	mi := &file_raftchat_v1_room_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2878,7 +3360,7 @@ func (x *UpdateNotificationSettingsRequest) String() string {
 func (*UpdateNotificationSettingsRequest) ProtoMessage() {}
 
 func (x *UpdateNotificationSettingsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_v1_room_proto_msgTypes[35]
+	mi := &file_raftchat_v1_room_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2891,7 +3373,7 @@ func (x *UpdateNotificationSettingsRequest) ProtoReflect() protoreflect.Message 
 
 // Deprecated: Use UpdateNotificationSettingsRequest.ProtoReflect.Descriptor instead.
 func (*UpdateNotificationSettingsRequest) Descriptor() ([]byte, []int) {
-	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{35}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *UpdateNotificationSettingsRequest) GetOperationId() string {
@@ -2932,7 +3414,7 @@ type UpdateNotificationSettingsResponse struct {
 
 func (x *UpdateNotificationSettingsResponse) Reset() {
 	*x = UpdateNotificationSettingsResponse{}
-	mi := &file_raftchat_v1_room_proto_msgTypes[36]
+	mi := &file_raftchat_v1_room_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2944,7 +3426,7 @@ func (x *UpdateNotificationSettingsResponse) String() string {
 func (*UpdateNotificationSettingsResponse) ProtoMessage() {}
 
 func (x *UpdateNotificationSettingsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_v1_room_proto_msgTypes[36]
+	mi := &file_raftchat_v1_room_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2957,7 +3439,7 @@ func (x *UpdateNotificationSettingsResponse) ProtoReflect() protoreflect.Message
 
 // Deprecated: Use UpdateNotificationSettingsResponse.ProtoReflect.Descriptor instead.
 func (*UpdateNotificationSettingsResponse) Descriptor() ([]byte, []int) {
-	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{36}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *UpdateNotificationSettingsResponse) GetRoom() *Room {
@@ -2986,7 +3468,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_raftchat_v1_room_proto_msgTypes[37]
+	mi := &file_raftchat_v1_room_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2998,7 +3480,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_raftchat_v1_room_proto_msgTypes[37]
+	mi := &file_raftchat_v1_room_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3011,7 +3493,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{37}
+	return file_raftchat_v1_room_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *Member) GetName() string {
@@ -3039,7 +3521,7 @@ var File_raftchat_v1_room_proto protoreflect.FileDescriptor
 
 const file_raftchat_v1_room_proto_rawDesc = "" +
 	"\n" +
-	"\x16raftchat/v1/room.proto\x12\vraftchat.v1\x1a\x1egoogle/protobuf/duration.proto\x1a google/protobuf/field_mask.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x19raftchat/v1/message.proto\x1a\x18raftchat/v1/method.proto\"\xc5\b\n" +
+	"\x16raftchat/v1/room.proto\x12\vraftchat.v1\x1a\x1egoogle/protobuf/duration.proto\x1a google/protobuf/field_mask.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x19raftchat/v1/message.proto\x1a\x18raftchat/v1/method.proto\"\xbf\t\n" +
 	"\x04Room\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12)\n" +
 	"\x04kind\x18\x02 \x01(\x0e2\x15.raftchat.v1.RoomKindR\x04kind\x12\x12\n" +
@@ -3076,12 +3558,24 @@ const file_raftchat_v1_room_proto_rawDesc = "" +
 	"\x0ekeeps_versions\x187 \x01(\bR\rkeepsVersions\x12\x1d\n" +
 	"\n" +
 	"legal_hold\x188 \x01(\bR\tlegalHold\x12!\n" +
-	"\fhas_versions\x18< \x01(\bR\vhasVersions\"\xcd\x01\n" +
+	"\fhas_versions\x18< \x01(\bR\vhasVersions\x12:\n" +
+	"\vrestriction\x18F \x01(\v2\x18.raftchat.v1.RestrictionR\vrestriction\x12<\n" +
+	"\fdelete_after\x18G \x01(\v2\x19.google.protobuf.DurationR\vdeleteAfter\"\xd4\x02\n" +
+	"\vRestriction\x120\n" +
+	"\x04kind\x18\x01 \x01(\x0e2\x1c.raftchat.v1.RestrictionKindR\x04kind\x12\x12\n" +
+	"\x04user\x18\x02 \x01(\tR\x04user\x12\x17\n" +
+	"\aroom_id\x18\x03 \x01(\tR\x06roomId\x125\n" +
+	"\bend_time\x18\x04 \x01(\v2\x1a.google.protobuf.TimestampR\aendTime\x12\x16\n" +
+	"\x06reason\x18\x05 \x01(\tR\x06reason\x12;\n" +
+	"\vcreate_time\x18\x06 \x01(\v2\x1a.google.protobuf.TimestampR\n" +
+	"createTime\x12\x1c\n" +
+	"\tmoderator\x18\a \x01(\tR\tmoderator\x12<\n" +
+	"\rrestricted_by\x18\b \x01(\x0e2\x17.raftchat.v1.MemberRoleR\frestrictedBy\"\xcd\x01\n" +
 	"\x14NotificationSettings\x124\n" +
 	"\x05level\x18\x01 \x01(\x0e2\x1e.raftchat.v1.NotificationLevelR\x05level\x12>\n" +
 	"\rmute_end_time\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\vmuteEndTime\x12#\n" +
 	"\rmarked_unread\x18\x03 \x01(\bR\fmarkedUnread\x12\x1a\n" +
-	"\bfavorite\x18\x04 \x01(\bR\bfavorite\"\xab\x04\n" +
+	"\bfavorite\x18\x04 \x01(\bR\bfavorite\"\xe8\x04\n" +
 	"\x05Rules\x12+\n" +
 	"\x04send\x18\x01 \x01(\x0e2\x17.raftchat.v1.MemberRoleR\x04send\x12/\n" +
 	"\x06invite\x18\x02 \x01(\x0e2\x17.raftchat.v1.MemberRoleR\x06invite\x12/\n" +
@@ -3094,7 +3588,8 @@ const file_raftchat_v1_room_proto_rawDesc = "" +
 	"\tretention\x18\t \x01(\v2\x19.google.protobuf.DurationR\tretention\x12:\n" +
 	"\fthread_reply\x18\n" +
 	" \x01(\x0e2\x17.raftchat.v1.MemberRoleR\vthreadReply\x12%\n" +
-	"\x0eguests_allowed\x18\v \x01(\bR\rguestsAllowed\"\xeb\x01\n" +
+	"\x0eguests_allowed\x18\v \x01(\bR\rguestsAllowed\x12;\n" +
+	"\rset_slow_mode\x18\x14 \x01(\x0e2\x17.raftchat.v1.MemberRoleR\vsetSlowMode\"\xeb\x01\n" +
 	"\vExpectation\x12+\n" +
 	"\x04role\x18\x01 \x01(\x0e2\x17.raftchat.v1.MemberRoleR\x04role\x12*\n" +
 	"\x0ekeeps_versions\x18\x02 \x01(\bH\x00R\rkeepsVersions\x88\x01\x01\x12\"\n" +
@@ -3172,7 +3667,26 @@ const file_raftchat_v1_room_proto_rawDesc = "" +
 	"\x04role\x18\x04 \x01(\x0e2\x17.raftchat.v1.MemberRoleR\x04role\x12\x17\n" +
 	"\aend_ban\x18\x05 \x01(\bR\x06endBan\x124\n" +
 	"\bexpected\x18< \x01(\v2\x18.raftchat.v1.ExpectationR\bexpected\"\x11\n" +
-	"\x0fSetRoleResponse\"\x85\x01\n" +
+	"\x0fSetRoleResponse\"\xf6\x01\n" +
+	"\x0fRestrictRequest\x12!\n" +
+	"\foperation_id\x18\x01 \x01(\tR\voperationId\x12\x17\n" +
+	"\aroom_id\x18\x02 \x01(\tR\x06roomId\x12\x12\n" +
+	"\x04user\x18\x03 \x01(\tR\x04user\x120\n" +
+	"\x04kind\x18\x04 \x01(\x0e2\x1c.raftchat.v1.RestrictionKindR\x04kind\x125\n" +
+	"\bduration\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\bduration\x12\x16\n" +
+	"\x06reason\x18\x06 \x01(\tR\x06reason\x12\x12\n" +
+	"\x04lift\x18\a \x01(\bR\x04lift\"N\n" +
+	"\x10RestrictResponse\x12:\n" +
+	"\vrestriction\x18\x01 \x01(\v2\x18.raftchat.v1.RestrictionR\vrestriction\"\x82\x01\n" +
+	"\x17ListRestrictionsRequest\x12\x17\n" +
+	"\aroom_id\x18\x01 \x01(\tR\x06roomId\x12\x1b\n" +
+	"\tpage_size\x18\x02 \x01(\x05R\bpageSize\x12\x1d\n" +
+	"\n" +
+	"page_token\x18\x03 \x01(\tR\tpageToken\x12\x12\n" +
+	"\x04user\x18\x04 \x01(\tR\x04user\"\x80\x01\n" +
+	"\x18ListRestrictionsResponse\x12<\n" +
+	"\frestrictions\x18\x01 \x03(\v2\x18.raftchat.v1.RestrictionR\frestrictions\x12&\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\x85\x01\n" +
 	"\x11DeleteRoomRequest\x12!\n" +
 	"\foperation_id\x18\x01 \x01(\tR\voperationId\x12\x17\n" +
 	"\aroom_id\x18\x02 \x01(\tR\x06roomId\x124\n" +
@@ -3247,7 +3761,11 @@ const file_raftchat_v1_room_proto_rawDesc = "" +
 	"\x06Member\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x19\n" +
 	"\bread_seq\x18\x02 \x01(\x04R\areadSeq\x12+\n" +
-	"\x04role\x18\x03 \x01(\x0e2\x17.raftchat.v1.MemberRoleR\x04role*\x91\x01\n" +
+	"\x04role\x18\x03 \x01(\x0e2\x17.raftchat.v1.MemberRoleR\x04role*h\n" +
+	"\x0fRestrictionKind\x12 \n" +
+	"\x1cRESTRICTION_KIND_UNSPECIFIED\x10\x00\x12\x19\n" +
+	"\x15RESTRICTION_KIND_MUTE\x10\x01\x12\x18\n" +
+	"\x14RESTRICTION_KIND_BAN\x10\x02*\x91\x01\n" +
 	"\x11NotificationLevel\x12\"\n" +
 	"\x1eNOTIFICATION_LEVEL_UNSPECIFIED\x10\x00\x12\x1a\n" +
 	"\x16NOTIFICATION_LEVEL_ALL\x10\x01\x12\x1f\n" +
@@ -3269,7 +3787,7 @@ const file_raftchat_v1_room_proto_rawDesc = "" +
 	"\x12MEMBER_ROLE_MEMBER\x10\x05\x12\x19\n" +
 	"\x15MEMBER_ROLE_MODERATOR\x10\x06\x12\x15\n" +
 	"\x11MEMBER_ROLE_OWNER\x10\a\x12\x16\n" +
-	"\x12MEMBER_ROLE_NOBODY\x10\b2\xc1\v\n" +
+	"\x12MEMBER_ROLE_NOBODY\x10\b2\xf9\f\n" +
 	"\vRoomService\x12`\n" +
 	"\x0eOpenDirectRoom\x12\".raftchat.v1.OpenDirectRoomRequest\x1a#.raftchat.v1.OpenDirectRoomResponse\"\x05\x88\xe1\xfd\x06\x03\x12T\n" +
 	"\n" +
@@ -3286,7 +3804,9 @@ const file_raftchat_v1_room_proto_rawDesc = "" +
 	"\x88\xe1\xfd\x06\x03\x90\xe1\xfd\x06\x01\x12P\n" +
 	"\aSetRole\x12\x1b.raftchat.v1.SetRoleRequest\x1a\x1c.raftchat.v1.SetRoleResponse\"\n" +
 	"\x88\xe1\xfd\x06\x03\x90\xe1\xfd\x06\x01\x12]\n" +
-	"\rPreviewChange\x12!.raftchat.v1.PreviewChangeRequest\x1a\".raftchat.v1.PreviewChangeResponse\"\x05\x88\xe1\xfd\x06\x01\x12Q\n" +
+	"\rPreviewChange\x12!.raftchat.v1.PreviewChangeRequest\x1a\".raftchat.v1.PreviewChangeResponse\"\x05\x88\xe1\xfd\x06\x01\x12N\n" +
+	"\bRestrict\x12\x1c.raftchat.v1.RestrictRequest\x1a\x1d.raftchat.v1.RestrictResponse\"\x05\x88\xe1\xfd\x06\x03\x12f\n" +
+	"\x10ListRestrictions\x12$.raftchat.v1.ListRestrictionsRequest\x1a%.raftchat.v1.ListRestrictionsResponse\"\x05\x88\xe1\xfd\x06\x01\x12Q\n" +
 	"\tListRooms\x12\x1d.raftchat.v1.ListRoomsRequest\x1a\x1e.raftchat.v1.ListRoomsResponse\"\x05\x88\xe1\xfd\x06\x01\x12`\n" +
 	"\x0eGetUnreadCount\x12\".raftchat.v1.GetUnreadCountRequest\x1a#.raftchat.v1.GetUnreadCountResponse\"\x05\x88\xe1\xfd\x06\x01\x12W\n" +
 	"\vSearchRooms\x12\x1f.raftchat.v1.SearchRoomsRequest\x1a .raftchat.v1.SearchRoomsResponse\"\x05\x88\xe1\xfd\x06\x02\x12W\n" +
@@ -3307,144 +3827,165 @@ func file_raftchat_v1_room_proto_rawDescGZIP() []byte {
 	return file_raftchat_v1_room_proto_rawDescData
 }
 
-var file_raftchat_v1_room_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_raftchat_v1_room_proto_msgTypes = make([]protoimpl.MessageInfo, 38)
+var file_raftchat_v1_room_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
+var file_raftchat_v1_room_proto_msgTypes = make([]protoimpl.MessageInfo, 43)
 var file_raftchat_v1_room_proto_goTypes = []any{
-	(NotificationLevel)(0),                     // 0: raftchat.v1.NotificationLevel
-	(RoomKind)(0),                              // 1: raftchat.v1.RoomKind
-	(MemberRole)(0),                            // 2: raftchat.v1.MemberRole
-	(*Room)(nil),                               // 3: raftchat.v1.Room
-	(*NotificationSettings)(nil),               // 4: raftchat.v1.NotificationSettings
-	(*Rules)(nil),                              // 5: raftchat.v1.Rules
-	(*Expectation)(nil),                        // 6: raftchat.v1.Expectation
-	(*Consequences)(nil),                       // 7: raftchat.v1.Consequences
-	(*PreviewChangeRequest)(nil),               // 8: raftchat.v1.PreviewChangeRequest
-	(*PreviewChangeResponse)(nil),              // 9: raftchat.v1.PreviewChangeResponse
-	(*OpenDirectRoomRequest)(nil),              // 10: raftchat.v1.OpenDirectRoomRequest
-	(*OpenDirectRoomResponse)(nil),             // 11: raftchat.v1.OpenDirectRoomResponse
-	(*CreateRoomRequest)(nil),                  // 12: raftchat.v1.CreateRoomRequest
-	(*CreateRoomResponse)(nil),                 // 13: raftchat.v1.CreateRoomResponse
-	(*GetRoomRequest)(nil),                     // 14: raftchat.v1.GetRoomRequest
-	(*GetRoomResponse)(nil),                    // 15: raftchat.v1.GetRoomResponse
-	(*UpdateRoomRequest)(nil),                  // 16: raftchat.v1.UpdateRoomRequest
-	(*UpdateRoomResponse)(nil),                 // 17: raftchat.v1.UpdateRoomResponse
-	(*SetRoleRequest)(nil),                     // 18: raftchat.v1.SetRoleRequest
-	(*SetRoleResponse)(nil),                    // 19: raftchat.v1.SetRoleResponse
-	(*DeleteRoomRequest)(nil),                  // 20: raftchat.v1.DeleteRoomRequest
-	(*DeleteRoomResponse)(nil),                 // 21: raftchat.v1.DeleteRoomResponse
-	(*JoinRoomRequest)(nil),                    // 22: raftchat.v1.JoinRoomRequest
-	(*JoinRoomResponse)(nil),                   // 23: raftchat.v1.JoinRoomResponse
-	(*LeaveRoomRequest)(nil),                   // 24: raftchat.v1.LeaveRoomRequest
-	(*LeaveRoomResponse)(nil),                  // 25: raftchat.v1.LeaveRoomResponse
-	(*ArchiveRoomRequest)(nil),                 // 26: raftchat.v1.ArchiveRoomRequest
-	(*ArchiveRoomResponse)(nil),                // 27: raftchat.v1.ArchiveRoomResponse
-	(*GetUnreadCountRequest)(nil),              // 28: raftchat.v1.GetUnreadCountRequest
-	(*GetUnreadCountResponse)(nil),             // 29: raftchat.v1.GetUnreadCountResponse
-	(*ListRoomsRequest)(nil),                   // 30: raftchat.v1.ListRoomsRequest
-	(*ListRoomsResponse)(nil),                  // 31: raftchat.v1.ListRoomsResponse
-	(*SearchRoomsRequest)(nil),                 // 32: raftchat.v1.SearchRoomsRequest
-	(*SearchRoomsResponse)(nil),                // 33: raftchat.v1.SearchRoomsResponse
-	(*ListMembersRequest)(nil),                 // 34: raftchat.v1.ListMembersRequest
-	(*ListMembersResponse)(nil),                // 35: raftchat.v1.ListMembersResponse
-	(*ListThreadsRequest)(nil),                 // 36: raftchat.v1.ListThreadsRequest
-	(*ListThreadsResponse)(nil),                // 37: raftchat.v1.ListThreadsResponse
-	(*UpdateNotificationSettingsRequest)(nil),  // 38: raftchat.v1.UpdateNotificationSettingsRequest
-	(*UpdateNotificationSettingsResponse)(nil), // 39: raftchat.v1.UpdateNotificationSettingsResponse
-	(*Member)(nil),                             // 40: raftchat.v1.Member
-	(*timestamppb.Timestamp)(nil),              // 41: google.protobuf.Timestamp
-	(*Message)(nil),                            // 42: raftchat.v1.Message
-	(*MessageId)(nil),                          // 43: raftchat.v1.MessageId
-	(*durationpb.Duration)(nil),                // 44: google.protobuf.Duration
-	(*fieldmaskpb.FieldMask)(nil),              // 45: google.protobuf.FieldMask
+	(RestrictionKind)(0),                       // 0: raftchat.v1.RestrictionKind
+	(NotificationLevel)(0),                     // 1: raftchat.v1.NotificationLevel
+	(RoomKind)(0),                              // 2: raftchat.v1.RoomKind
+	(MemberRole)(0),                            // 3: raftchat.v1.MemberRole
+	(*Room)(nil),                               // 4: raftchat.v1.Room
+	(*Restriction)(nil),                        // 5: raftchat.v1.Restriction
+	(*NotificationSettings)(nil),               // 6: raftchat.v1.NotificationSettings
+	(*Rules)(nil),                              // 7: raftchat.v1.Rules
+	(*Expectation)(nil),                        // 8: raftchat.v1.Expectation
+	(*Consequences)(nil),                       // 9: raftchat.v1.Consequences
+	(*PreviewChangeRequest)(nil),               // 10: raftchat.v1.PreviewChangeRequest
+	(*PreviewChangeResponse)(nil),              // 11: raftchat.v1.PreviewChangeResponse
+	(*OpenDirectRoomRequest)(nil),              // 12: raftchat.v1.OpenDirectRoomRequest
+	(*OpenDirectRoomResponse)(nil),             // 13: raftchat.v1.OpenDirectRoomResponse
+	(*CreateRoomRequest)(nil),                  // 14: raftchat.v1.CreateRoomRequest
+	(*CreateRoomResponse)(nil),                 // 15: raftchat.v1.CreateRoomResponse
+	(*GetRoomRequest)(nil),                     // 16: raftchat.v1.GetRoomRequest
+	(*GetRoomResponse)(nil),                    // 17: raftchat.v1.GetRoomResponse
+	(*UpdateRoomRequest)(nil),                  // 18: raftchat.v1.UpdateRoomRequest
+	(*UpdateRoomResponse)(nil),                 // 19: raftchat.v1.UpdateRoomResponse
+	(*SetRoleRequest)(nil),                     // 20: raftchat.v1.SetRoleRequest
+	(*SetRoleResponse)(nil),                    // 21: raftchat.v1.SetRoleResponse
+	(*RestrictRequest)(nil),                    // 22: raftchat.v1.RestrictRequest
+	(*RestrictResponse)(nil),                   // 23: raftchat.v1.RestrictResponse
+	(*ListRestrictionsRequest)(nil),            // 24: raftchat.v1.ListRestrictionsRequest
+	(*ListRestrictionsResponse)(nil),           // 25: raftchat.v1.ListRestrictionsResponse
+	(*DeleteRoomRequest)(nil),                  // 26: raftchat.v1.DeleteRoomRequest
+	(*DeleteRoomResponse)(nil),                 // 27: raftchat.v1.DeleteRoomResponse
+	(*JoinRoomRequest)(nil),                    // 28: raftchat.v1.JoinRoomRequest
+	(*JoinRoomResponse)(nil),                   // 29: raftchat.v1.JoinRoomResponse
+	(*LeaveRoomRequest)(nil),                   // 30: raftchat.v1.LeaveRoomRequest
+	(*LeaveRoomResponse)(nil),                  // 31: raftchat.v1.LeaveRoomResponse
+	(*ArchiveRoomRequest)(nil),                 // 32: raftchat.v1.ArchiveRoomRequest
+	(*ArchiveRoomResponse)(nil),                // 33: raftchat.v1.ArchiveRoomResponse
+	(*GetUnreadCountRequest)(nil),              // 34: raftchat.v1.GetUnreadCountRequest
+	(*GetUnreadCountResponse)(nil),             // 35: raftchat.v1.GetUnreadCountResponse
+	(*ListRoomsRequest)(nil),                   // 36: raftchat.v1.ListRoomsRequest
+	(*ListRoomsResponse)(nil),                  // 37: raftchat.v1.ListRoomsResponse
+	(*SearchRoomsRequest)(nil),                 // 38: raftchat.v1.SearchRoomsRequest
+	(*SearchRoomsResponse)(nil),                // 39: raftchat.v1.SearchRoomsResponse
+	(*ListMembersRequest)(nil),                 // 40: raftchat.v1.ListMembersRequest
+	(*ListMembersResponse)(nil),                // 41: raftchat.v1.ListMembersResponse
+	(*ListThreadsRequest)(nil),                 // 42: raftchat.v1.ListThreadsRequest
+	(*ListThreadsResponse)(nil),                // 43: raftchat.v1.ListThreadsResponse
+	(*UpdateNotificationSettingsRequest)(nil),  // 44: raftchat.v1.UpdateNotificationSettingsRequest
+	(*UpdateNotificationSettingsResponse)(nil), // 45: raftchat.v1.UpdateNotificationSettingsResponse
+	(*Member)(nil),                             // 46: raftchat.v1.Member
+	(*timestamppb.Timestamp)(nil),              // 47: google.protobuf.Timestamp
+	(*Message)(nil),                            // 48: raftchat.v1.Message
+	(*MessageId)(nil),                          // 49: raftchat.v1.MessageId
+	(*durationpb.Duration)(nil),                // 50: google.protobuf.Duration
+	(*fieldmaskpb.FieldMask)(nil),              // 51: google.protobuf.FieldMask
 }
 var file_raftchat_v1_room_proto_depIdxs = []int32{
-	1,  // 0: raftchat.v1.Room.kind:type_name -> raftchat.v1.RoomKind
-	41, // 1: raftchat.v1.Room.create_time:type_name -> google.protobuf.Timestamp
-	5,  // 2: raftchat.v1.Room.rules:type_name -> raftchat.v1.Rules
-	41, // 3: raftchat.v1.Room.delete_time:type_name -> google.protobuf.Timestamp
-	2,  // 4: raftchat.v1.Room.role:type_name -> raftchat.v1.MemberRole
-	42, // 5: raftchat.v1.Room.last_message:type_name -> raftchat.v1.Message
-	43, // 6: raftchat.v1.Room.thread_root:type_name -> raftchat.v1.MessageId
-	4,  // 7: raftchat.v1.Room.notification_settings:type_name -> raftchat.v1.NotificationSettings
-	0,  // 8: raftchat.v1.NotificationSettings.level:type_name -> raftchat.v1.NotificationLevel
-	41, // 9: raftchat.v1.NotificationSettings.mute_end_time:type_name -> google.protobuf.Timestamp
-	2,  // 10: raftchat.v1.Rules.send:type_name -> raftchat.v1.MemberRole
-	2,  // 11: raftchat.v1.Rules.invite:type_name -> raftchat.v1.MemberRole
-	2,  // 12: raftchat.v1.Rules.update:type_name -> raftchat.v1.MemberRole
-	2,  // 13: raftchat.v1.Rules.react:type_name -> raftchat.v1.MemberRole
-	2,  // 14: raftchat.v1.Rules.mention_everyone:type_name -> raftchat.v1.MemberRole
-	2,  // 15: raftchat.v1.Rules.pin:type_name -> raftchat.v1.MemberRole
-	44, // 16: raftchat.v1.Rules.slow_mode:type_name -> google.protobuf.Duration
-	44, // 17: raftchat.v1.Rules.retention:type_name -> google.protobuf.Duration
-	2,  // 18: raftchat.v1.Rules.thread_reply:type_name -> raftchat.v1.MemberRole
-	2,  // 19: raftchat.v1.Expectation.role:type_name -> raftchat.v1.MemberRole
-	7,  // 20: raftchat.v1.Expectation.consequences:type_name -> raftchat.v1.Consequences
-	44, // 21: raftchat.v1.Consequences.retention:type_name -> google.protobuf.Duration
-	24, // 22: raftchat.v1.PreviewChangeRequest.leave_room:type_name -> raftchat.v1.LeaveRoomRequest
-	18, // 23: raftchat.v1.PreviewChangeRequest.set_role:type_name -> raftchat.v1.SetRoleRequest
-	16, // 24: raftchat.v1.PreviewChangeRequest.update_room:type_name -> raftchat.v1.UpdateRoomRequest
-	20, // 25: raftchat.v1.PreviewChangeRequest.delete_room:type_name -> raftchat.v1.DeleteRoomRequest
-	6,  // 26: raftchat.v1.PreviewChangeResponse.expected:type_name -> raftchat.v1.Expectation
-	3,  // 27: raftchat.v1.OpenDirectRoomResponse.room:type_name -> raftchat.v1.Room
-	1,  // 28: raftchat.v1.CreateRoomRequest.kind:type_name -> raftchat.v1.RoomKind
-	5,  // 29: raftchat.v1.CreateRoomRequest.rules:type_name -> raftchat.v1.Rules
-	3,  // 30: raftchat.v1.CreateRoomResponse.room:type_name -> raftchat.v1.Room
-	3,  // 31: raftchat.v1.GetRoomResponse.room:type_name -> raftchat.v1.Room
-	5,  // 32: raftchat.v1.UpdateRoomRequest.rules:type_name -> raftchat.v1.Rules
-	45, // 33: raftchat.v1.UpdateRoomRequest.rules_mask:type_name -> google.protobuf.FieldMask
-	6,  // 34: raftchat.v1.UpdateRoomRequest.expected:type_name -> raftchat.v1.Expectation
-	3,  // 35: raftchat.v1.UpdateRoomResponse.room:type_name -> raftchat.v1.Room
-	2,  // 36: raftchat.v1.SetRoleRequest.role:type_name -> raftchat.v1.MemberRole
-	6,  // 37: raftchat.v1.SetRoleRequest.expected:type_name -> raftchat.v1.Expectation
-	6,  // 38: raftchat.v1.DeleteRoomRequest.expected:type_name -> raftchat.v1.Expectation
-	3,  // 39: raftchat.v1.JoinRoomResponse.room:type_name -> raftchat.v1.Room
-	6,  // 40: raftchat.v1.LeaveRoomRequest.expected:type_name -> raftchat.v1.Expectation
-	3,  // 41: raftchat.v1.ListRoomsResponse.rooms:type_name -> raftchat.v1.Room
-	3,  // 42: raftchat.v1.SearchRoomsResponse.rooms:type_name -> raftchat.v1.Room
-	2,  // 43: raftchat.v1.ListMembersRequest.role:type_name -> raftchat.v1.MemberRole
-	40, // 44: raftchat.v1.ListMembersResponse.members:type_name -> raftchat.v1.Member
-	3,  // 45: raftchat.v1.ListThreadsResponse.threads:type_name -> raftchat.v1.Room
-	4,  // 46: raftchat.v1.UpdateNotificationSettingsRequest.notification_settings:type_name -> raftchat.v1.NotificationSettings
-	45, // 47: raftchat.v1.UpdateNotificationSettingsRequest.update_mask:type_name -> google.protobuf.FieldMask
-	3,  // 48: raftchat.v1.UpdateNotificationSettingsResponse.room:type_name -> raftchat.v1.Room
-	2,  // 49: raftchat.v1.Member.role:type_name -> raftchat.v1.MemberRole
-	10, // 50: raftchat.v1.RoomService.OpenDirectRoom:input_type -> raftchat.v1.OpenDirectRoomRequest
-	12, // 51: raftchat.v1.RoomService.CreateRoom:input_type -> raftchat.v1.CreateRoomRequest
-	14, // 52: raftchat.v1.RoomService.GetRoom:input_type -> raftchat.v1.GetRoomRequest
-	16, // 53: raftchat.v1.RoomService.UpdateRoom:input_type -> raftchat.v1.UpdateRoomRequest
-	20, // 54: raftchat.v1.RoomService.DeleteRoom:input_type -> raftchat.v1.DeleteRoomRequest
-	22, // 55: raftchat.v1.RoomService.JoinRoom:input_type -> raftchat.v1.JoinRoomRequest
-	24, // 56: raftchat.v1.RoomService.LeaveRoom:input_type -> raftchat.v1.LeaveRoomRequest
-	26, // 57: raftchat.v1.RoomService.ArchiveRoom:input_type -> raftchat.v1.ArchiveRoomRequest
-	18, // 58: raftchat.v1.RoomService.SetRole:input_type -> raftchat.v1.SetRoleRequest
-	8,  // 59: raftchat.v1.RoomService.PreviewChange:input_type -> raftchat.v1.PreviewChangeRequest
-	30, // 60: raftchat.v1.RoomService.ListRooms:input_type -> raftchat.v1.ListRoomsRequest
-	28, // 61: raftchat.v1.RoomService.GetUnreadCount:input_type -> raftchat.v1.GetUnreadCountRequest
-	32, // 62: raftchat.v1.RoomService.SearchRooms:input_type -> raftchat.v1.SearchRoomsRequest
-	34, // 63: raftchat.v1.RoomService.ListMembers:input_type -> raftchat.v1.ListMembersRequest
-	36, // 64: raftchat.v1.RoomService.ListThreads:input_type -> raftchat.v1.ListThreadsRequest
-	38, // 65: raftchat.v1.RoomService.UpdateNotificationSettings:input_type -> raftchat.v1.UpdateNotificationSettingsRequest
-	11, // 66: raftchat.v1.RoomService.OpenDirectRoom:output_type -> raftchat.v1.OpenDirectRoomResponse
-	13, // 67: raftchat.v1.RoomService.CreateRoom:output_type -> raftchat.v1.CreateRoomResponse
-	15, // 68: raftchat.v1.RoomService.GetRoom:output_type -> raftchat.v1.GetRoomResponse
-	17, // 69: raftchat.v1.RoomService.UpdateRoom:output_type -> raftchat.v1.UpdateRoomResponse
-	21, // 70: raftchat.v1.RoomService.DeleteRoom:output_type -> raftchat.v1.DeleteRoomResponse
-	23, // 71: raftchat.v1.RoomService.JoinRoom:output_type -> raftchat.v1.JoinRoomResponse
-	25, // 72: raftchat.v1.RoomService.LeaveRoom:output_type -> raftchat.v1.LeaveRoomResponse
-	27, // 73: raftchat.v1.RoomService.ArchiveRoom:output_type -> raftchat.v1.ArchiveRoomResponse
-	19, // 74: raftchat.v1.RoomService.SetRole:output_type -> raftchat.v1.SetRoleResponse
-	9,  // 75: raftchat.v1.RoomService.PreviewChange:output_type -> raftchat.v1.PreviewChangeResponse
-	31, // 76: raftchat.v1.RoomService.ListRooms:output_type -> raftchat.v1.ListRoomsResponse
-	29, // 77: raftchat.v1.RoomService.GetUnreadCount:output_type -> raftchat.v1.GetUnreadCountResponse
-	33, // 78: raftchat.v1.RoomService.SearchRooms:output_type -> raftchat.v1.SearchRoomsResponse
-	35, // 79: raftchat.v1.RoomService.ListMembers:output_type -> raftchat.v1.ListMembersResponse
-	37, // 80: raftchat.v1.RoomService.ListThreads:output_type -> raftchat.v1.ListThreadsResponse
-	39, // 81: raftchat.v1.RoomService.UpdateNotificationSettings:output_type -> raftchat.v1.UpdateNotificationSettingsResponse
-	66, // [66:82] is the sub-list for method output_type
-	50, // [50:66] is the sub-list for method input_type
-	50, // [50:50] is the sub-list for extension type_name
-	50, // [50:50] is the sub-list for extension extendee
-	0,  // [0:50] is the sub-list for field type_name
+	2,  // 0: raftchat.v1.Room.kind:type_name -> raftchat.v1.RoomKind
+	47, // 1: raftchat.v1.Room.create_time:type_name -> google.protobuf.Timestamp
+	7,  // 2: raftchat.v1.Room.rules:type_name -> raftchat.v1.Rules
+	47, // 3: raftchat.v1.Room.delete_time:type_name -> google.protobuf.Timestamp
+	3,  // 4: raftchat.v1.Room.role:type_name -> raftchat.v1.MemberRole
+	48, // 5: raftchat.v1.Room.last_message:type_name -> raftchat.v1.Message
+	49, // 6: raftchat.v1.Room.thread_root:type_name -> raftchat.v1.MessageId
+	6,  // 7: raftchat.v1.Room.notification_settings:type_name -> raftchat.v1.NotificationSettings
+	5,  // 8: raftchat.v1.Room.restriction:type_name -> raftchat.v1.Restriction
+	50, // 9: raftchat.v1.Room.delete_after:type_name -> google.protobuf.Duration
+	0,  // 10: raftchat.v1.Restriction.kind:type_name -> raftchat.v1.RestrictionKind
+	47, // 11: raftchat.v1.Restriction.end_time:type_name -> google.protobuf.Timestamp
+	47, // 12: raftchat.v1.Restriction.create_time:type_name -> google.protobuf.Timestamp
+	3,  // 13: raftchat.v1.Restriction.restricted_by:type_name -> raftchat.v1.MemberRole
+	1,  // 14: raftchat.v1.NotificationSettings.level:type_name -> raftchat.v1.NotificationLevel
+	47, // 15: raftchat.v1.NotificationSettings.mute_end_time:type_name -> google.protobuf.Timestamp
+	3,  // 16: raftchat.v1.Rules.send:type_name -> raftchat.v1.MemberRole
+	3,  // 17: raftchat.v1.Rules.invite:type_name -> raftchat.v1.MemberRole
+	3,  // 18: raftchat.v1.Rules.update:type_name -> raftchat.v1.MemberRole
+	3,  // 19: raftchat.v1.Rules.react:type_name -> raftchat.v1.MemberRole
+	3,  // 20: raftchat.v1.Rules.mention_everyone:type_name -> raftchat.v1.MemberRole
+	3,  // 21: raftchat.v1.Rules.pin:type_name -> raftchat.v1.MemberRole
+	50, // 22: raftchat.v1.Rules.slow_mode:type_name -> google.protobuf.Duration
+	50, // 23: raftchat.v1.Rules.retention:type_name -> google.protobuf.Duration
+	3,  // 24: raftchat.v1.Rules.thread_reply:type_name -> raftchat.v1.MemberRole
+	3,  // 25: raftchat.v1.Rules.set_slow_mode:type_name -> raftchat.v1.MemberRole
+	3,  // 26: raftchat.v1.Expectation.role:type_name -> raftchat.v1.MemberRole
+	9,  // 27: raftchat.v1.Expectation.consequences:type_name -> raftchat.v1.Consequences
+	50, // 28: raftchat.v1.Consequences.retention:type_name -> google.protobuf.Duration
+	30, // 29: raftchat.v1.PreviewChangeRequest.leave_room:type_name -> raftchat.v1.LeaveRoomRequest
+	20, // 30: raftchat.v1.PreviewChangeRequest.set_role:type_name -> raftchat.v1.SetRoleRequest
+	18, // 31: raftchat.v1.PreviewChangeRequest.update_room:type_name -> raftchat.v1.UpdateRoomRequest
+	26, // 32: raftchat.v1.PreviewChangeRequest.delete_room:type_name -> raftchat.v1.DeleteRoomRequest
+	8,  // 33: raftchat.v1.PreviewChangeResponse.expected:type_name -> raftchat.v1.Expectation
+	4,  // 34: raftchat.v1.OpenDirectRoomResponse.room:type_name -> raftchat.v1.Room
+	2,  // 35: raftchat.v1.CreateRoomRequest.kind:type_name -> raftchat.v1.RoomKind
+	7,  // 36: raftchat.v1.CreateRoomRequest.rules:type_name -> raftchat.v1.Rules
+	4,  // 37: raftchat.v1.CreateRoomResponse.room:type_name -> raftchat.v1.Room
+	4,  // 38: raftchat.v1.GetRoomResponse.room:type_name -> raftchat.v1.Room
+	7,  // 39: raftchat.v1.UpdateRoomRequest.rules:type_name -> raftchat.v1.Rules
+	51, // 40: raftchat.v1.UpdateRoomRequest.rules_mask:type_name -> google.protobuf.FieldMask
+	8,  // 41: raftchat.v1.UpdateRoomRequest.expected:type_name -> raftchat.v1.Expectation
+	4,  // 42: raftchat.v1.UpdateRoomResponse.room:type_name -> raftchat.v1.Room
+	3,  // 43: raftchat.v1.SetRoleRequest.role:type_name -> raftchat.v1.MemberRole
+	8,  // 44: raftchat.v1.SetRoleRequest.expected:type_name -> raftchat.v1.Expectation
+	0,  // 45: raftchat.v1.RestrictRequest.kind:type_name -> raftchat.v1.RestrictionKind
+	50, // 46: raftchat.v1.RestrictRequest.duration:type_name -> google.protobuf.Duration
+	5,  // 47: raftchat.v1.RestrictResponse.restriction:type_name -> raftchat.v1.Restriction
+	5,  // 48: raftchat.v1.ListRestrictionsResponse.restrictions:type_name -> raftchat.v1.Restriction
+	8,  // 49: raftchat.v1.DeleteRoomRequest.expected:type_name -> raftchat.v1.Expectation
+	4,  // 50: raftchat.v1.JoinRoomResponse.room:type_name -> raftchat.v1.Room
+	8,  // 51: raftchat.v1.LeaveRoomRequest.expected:type_name -> raftchat.v1.Expectation
+	4,  // 52: raftchat.v1.ListRoomsResponse.rooms:type_name -> raftchat.v1.Room
+	4,  // 53: raftchat.v1.SearchRoomsResponse.rooms:type_name -> raftchat.v1.Room
+	3,  // 54: raftchat.v1.ListMembersRequest.role:type_name -> raftchat.v1.MemberRole
+	46, // 55: raftchat.v1.ListMembersResponse.members:type_name -> raftchat.v1.Member
+	4,  // 56: raftchat.v1.ListThreadsResponse.threads:type_name -> raftchat.v1.Room
+	6,  // 57: raftchat.v1.UpdateNotificationSettingsRequest.notification_settings:type_name -> raftchat.v1.NotificationSettings
+	51, // 58: raftchat.v1.UpdateNotificationSettingsRequest.update_mask:type_name -> google.protobuf.FieldMask
+	4,  // 59: raftchat.v1.UpdateNotificationSettingsResponse.room:type_name -> raftchat.v1.Room
+	3,  // 60: raftchat.v1.Member.role:type_name -> raftchat.v1.MemberRole
+	12, // 61: raftchat.v1.RoomService.OpenDirectRoom:input_type -> raftchat.v1.OpenDirectRoomRequest
+	14, // 62: raftchat.v1.RoomService.CreateRoom:input_type -> raftchat.v1.CreateRoomRequest
+	16, // 63: raftchat.v1.RoomService.GetRoom:input_type -> raftchat.v1.GetRoomRequest
+	18, // 64: raftchat.v1.RoomService.UpdateRoom:input_type -> raftchat.v1.UpdateRoomRequest
+	26, // 65: raftchat.v1.RoomService.DeleteRoom:input_type -> raftchat.v1.DeleteRoomRequest
+	28, // 66: raftchat.v1.RoomService.JoinRoom:input_type -> raftchat.v1.JoinRoomRequest
+	30, // 67: raftchat.v1.RoomService.LeaveRoom:input_type -> raftchat.v1.LeaveRoomRequest
+	32, // 68: raftchat.v1.RoomService.ArchiveRoom:input_type -> raftchat.v1.ArchiveRoomRequest
+	20, // 69: raftchat.v1.RoomService.SetRole:input_type -> raftchat.v1.SetRoleRequest
+	10, // 70: raftchat.v1.RoomService.PreviewChange:input_type -> raftchat.v1.PreviewChangeRequest
+	22, // 71: raftchat.v1.RoomService.Restrict:input_type -> raftchat.v1.RestrictRequest
+	24, // 72: raftchat.v1.RoomService.ListRestrictions:input_type -> raftchat.v1.ListRestrictionsRequest
+	36, // 73: raftchat.v1.RoomService.ListRooms:input_type -> raftchat.v1.ListRoomsRequest
+	34, // 74: raftchat.v1.RoomService.GetUnreadCount:input_type -> raftchat.v1.GetUnreadCountRequest
+	38, // 75: raftchat.v1.RoomService.SearchRooms:input_type -> raftchat.v1.SearchRoomsRequest
+	40, // 76: raftchat.v1.RoomService.ListMembers:input_type -> raftchat.v1.ListMembersRequest
+	42, // 77: raftchat.v1.RoomService.ListThreads:input_type -> raftchat.v1.ListThreadsRequest
+	44, // 78: raftchat.v1.RoomService.UpdateNotificationSettings:input_type -> raftchat.v1.UpdateNotificationSettingsRequest
+	13, // 79: raftchat.v1.RoomService.OpenDirectRoom:output_type -> raftchat.v1.OpenDirectRoomResponse
+	15, // 80: raftchat.v1.RoomService.CreateRoom:output_type -> raftchat.v1.CreateRoomResponse
+	17, // 81: raftchat.v1.RoomService.GetRoom:output_type -> raftchat.v1.GetRoomResponse
+	19, // 82: raftchat.v1.RoomService.UpdateRoom:output_type -> raftchat.v1.UpdateRoomResponse
+	27, // 83: raftchat.v1.RoomService.DeleteRoom:output_type -> raftchat.v1.DeleteRoomResponse
+	29, // 84: raftchat.v1.RoomService.JoinRoom:output_type -> raftchat.v1.JoinRoomResponse
+	31, // 85: raftchat.v1.RoomService.LeaveRoom:output_type -> raftchat.v1.LeaveRoomResponse
+	33, // 86: raftchat.v1.RoomService.ArchiveRoom:output_type -> raftchat.v1.ArchiveRoomResponse
+	21, // 87: raftchat.v1.RoomService.SetRole:output_type -> raftchat.v1.SetRoleResponse
+	11, // 88: raftchat.v1.RoomService.PreviewChange:output_type -> raftchat.v1.PreviewChangeResponse
+	23, // 89: raftchat.v1.RoomService.Restrict:output_type -> raftchat.v1.RestrictResponse
+	25, // 90: raftchat.v1.RoomService.ListRestrictions:output_type -> raftchat.v1.ListRestrictionsResponse
+	37, // 91: raftchat.v1.RoomService.ListRooms:output_type -> raftchat.v1.ListRoomsResponse
+	35, // 92: raftchat.v1.RoomService.GetUnreadCount:output_type -> raftchat.v1.GetUnreadCountResponse
+	39, // 93: raftchat.v1.RoomService.SearchRooms:output_type -> raftchat.v1.SearchRoomsResponse
+	41, // 94: raftchat.v1.RoomService.ListMembers:output_type -> raftchat.v1.ListMembersResponse
+	43, // 95: raftchat.v1.RoomService.ListThreads:output_type -> raftchat.v1.ListThreadsResponse
+	45, // 96: raftchat.v1.RoomService.UpdateNotificationSettings:output_type -> raftchat.v1.UpdateNotificationSettingsResponse
+	79, // [79:97] is the sub-list for method output_type
+	61, // [61:79] is the sub-list for method input_type
+	61, // [61:61] is the sub-list for extension type_name
+	61, // [61:61] is the sub-list for extension extendee
+	0,  // [0:61] is the sub-list for field type_name
 }
 
 func init() { file_raftchat_v1_room_proto_init() }
@@ -3454,16 +3995,16 @@ func file_raftchat_v1_room_proto_init() {
 	}
 	file_raftchat_v1_message_proto_init()
 	file_raftchat_v1_method_proto_init()
-	file_raftchat_v1_room_proto_msgTypes[3].OneofWrappers = []any{}
 	file_raftchat_v1_room_proto_msgTypes[4].OneofWrappers = []any{}
-	file_raftchat_v1_room_proto_msgTypes[5].OneofWrappers = []any{
+	file_raftchat_v1_room_proto_msgTypes[5].OneofWrappers = []any{}
+	file_raftchat_v1_room_proto_msgTypes[6].OneofWrappers = []any{
 		(*PreviewChangeRequest_LeaveRoom)(nil),
 		(*PreviewChangeRequest_SetRole)(nil),
 		(*PreviewChangeRequest_UpdateRoom)(nil),
 		(*PreviewChangeRequest_DeleteRoom)(nil),
 	}
-	file_raftchat_v1_room_proto_msgTypes[13].OneofWrappers = []any{}
-	file_raftchat_v1_room_proto_msgTypes[19].OneofWrappers = []any{
+	file_raftchat_v1_room_proto_msgTypes[14].OneofWrappers = []any{}
+	file_raftchat_v1_room_proto_msgTypes[24].OneofWrappers = []any{
 		(*JoinRoomRequest_RoomId)(nil),
 		(*JoinRoomRequest_Name)(nil),
 	}
@@ -3472,8 +4013,8 @@ func file_raftchat_v1_room_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_raftchat_v1_room_proto_rawDesc), len(file_raftchat_v1_room_proto_rawDesc)),
-			NumEnums:      3,
-			NumMessages:   38,
+			NumEnums:      4,
+			NumMessages:   43,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

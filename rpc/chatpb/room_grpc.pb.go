@@ -29,6 +29,8 @@ const (
 	RoomService_ArchiveRoom_FullMethodName                = "/raftchat.v1.RoomService/ArchiveRoom"
 	RoomService_SetRole_FullMethodName                    = "/raftchat.v1.RoomService/SetRole"
 	RoomService_PreviewChange_FullMethodName              = "/raftchat.v1.RoomService/PreviewChange"
+	RoomService_Restrict_FullMethodName                   = "/raftchat.v1.RoomService/Restrict"
+	RoomService_ListRestrictions_FullMethodName           = "/raftchat.v1.RoomService/ListRestrictions"
 	RoomService_ListRooms_FullMethodName                  = "/raftchat.v1.RoomService/ListRooms"
 	RoomService_GetUnreadCount_FullMethodName             = "/raftchat.v1.RoomService/GetUnreadCount"
 	RoomService_SearchRooms_FullMethodName                = "/raftchat.v1.RoomService/SearchRooms"
@@ -89,8 +91,9 @@ type RoomServiceClient interface {
 	// UpdateRoom changes the fields of a room that are set in the request.
 	//
 	// Callers: the owner, and members with the role in Rules.update, by default
-	// moderators. Only the owner can change the rules. A new name for a public
-	// room needs GetSettingsResponse.public_rooms. Only the application can change
+	// moderators. Only the owner can change the rules, but see
+	// Rules.set_slow_mode. A new name for a public room needs
+	// GetSettingsResponse.public_rooms. Only the application can change
 	// the data of a room with a key, and an avatar that it has supplied. Except
 	// for the owner, a member needs the role in Rules.send, too, to write a new
 	// name, display name, topic, avatar or data.
@@ -204,7 +207,7 @@ type RoomServiceClient interface {
 	//   - BANNED removes a user, who then cannot join or be invited. It also
 	//     removes the user's reactions in the room and its threads: from 100
 	//     messages immediately, and from the others about a minute later, unless
-	//     the ban has ended by then.
+	//     the ban has ended by then. For a ban with an end, see Restrict.
 	//   - READER, MEMBER and MODERATOR change the permissions of a member. A
 	//     READER who leaves and joins again is still a READER. Only moderators
 	//     can invite such a user, who then joins as a MEMBER.
@@ -261,6 +264,38 @@ type RoomServiceClient interface {
 	// Reasons: those of the request, including CHANGED_ELSEWHERE (ABORTED) if it
 	// expects another role. The consequences that it expects are ignored.
 	PreviewChange(ctx context.Context, in *PreviewChangeRequest, opts ...grpc.CallOption) (*PreviewChangeResponse, error)
+	// Restrict mutes or bans a user in a room, for a time or for good, or lifts
+	// that restriction; see Restriction. A second call replaces the restriction
+	// of the same kind. The user receives restriction_changed.
+	//
+	// Only the rank that has imposed a restriction, or a higher rank, can replace
+	// or lift it. The ranks are moderator, owner and operator.
+	//
+	// Callers: moderators of the room, for users with a lower role.
+	//
+	// Reasons:
+	//
+	//   - NO_SUCH_ROOM (NOT_FOUND) also for a thread, NOT_MEMBER
+	//     (PERMISSION_DENIED), NO_SUCH_USER (NOT_FOUND), DIRECT_ROOM
+	//     (FAILED_PRECONDITION), NOT_ACCEPTED (PERMISSION_DENIED) as for SetRole.
+	//   - NOT_ALLOWED (PERMISSION_DENIED) also for the mute of a user who never had
+	//     a role in the room.
+	//   - LIMIT (RESOURCE_EXHAUSTED) if the room has 10,000 restrictions.
+	//   - OPERATION_TOO_OLD (FAILED_PRECONDITION) if the call was delayed, and would
+	//     undo a newer one, or if its restriction would already have ended.
+	//
+	// Retry: safe. The duration of a delayed call counts from the time in its
+	// operation ID.
+	Restrict(ctx context.Context, in *RestrictRequest, opts ...grpc.CallOption) (*RestrictResponse, error)
+	// ListRestrictions lists the mutes and then the bans that are in force in a
+	// room, each with the oldest account first. An operator's restrictions have
+	// neither a reason nor a moderator here.
+	//
+	// Callers: moderators of the room.
+	//
+	// Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED),
+	// NOT_ALLOWED (PERMISSION_DENIED).
+	ListRestrictions(ctx context.Context, in *ListRestrictionsRequest, opts ...grpc.CallOption) (*ListRestrictionsResponse, error)
 	// ListRooms lists the active rooms of the caller with their unread counts and
 	// last messages, but no threads. The rooms to which the caller is invited are
 	// first. The others are sorted by the time of their last message or else of
@@ -435,6 +470,26 @@ func (c *roomServiceClient) PreviewChange(ctx context.Context, in *PreviewChange
 	return out, nil
 }
 
+func (c *roomServiceClient) Restrict(ctx context.Context, in *RestrictRequest, opts ...grpc.CallOption) (*RestrictResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(RestrictResponse)
+	err := c.cc.Invoke(ctx, RoomService_Restrict_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *roomServiceClient) ListRestrictions(ctx context.Context, in *ListRestrictionsRequest, opts ...grpc.CallOption) (*ListRestrictionsResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ListRestrictionsResponse)
+	err := c.cc.Invoke(ctx, RoomService_ListRestrictions_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *roomServiceClient) ListRooms(ctx context.Context, in *ListRoomsRequest, opts ...grpc.CallOption) (*ListRoomsResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(ListRoomsResponse)
@@ -547,8 +602,9 @@ type RoomServiceServer interface {
 	// UpdateRoom changes the fields of a room that are set in the request.
 	//
 	// Callers: the owner, and members with the role in Rules.update, by default
-	// moderators. Only the owner can change the rules. A new name for a public
-	// room needs GetSettingsResponse.public_rooms. Only the application can change
+	// moderators. Only the owner can change the rules, but see
+	// Rules.set_slow_mode. A new name for a public room needs
+	// GetSettingsResponse.public_rooms. Only the application can change
 	// the data of a room with a key, and an avatar that it has supplied. Except
 	// for the owner, a member needs the role in Rules.send, too, to write a new
 	// name, display name, topic, avatar or data.
@@ -662,7 +718,7 @@ type RoomServiceServer interface {
 	//   - BANNED removes a user, who then cannot join or be invited. It also
 	//     removes the user's reactions in the room and its threads: from 100
 	//     messages immediately, and from the others about a minute later, unless
-	//     the ban has ended by then.
+	//     the ban has ended by then. For a ban with an end, see Restrict.
 	//   - READER, MEMBER and MODERATOR change the permissions of a member. A
 	//     READER who leaves and joins again is still a READER. Only moderators
 	//     can invite such a user, who then joins as a MEMBER.
@@ -719,6 +775,38 @@ type RoomServiceServer interface {
 	// Reasons: those of the request, including CHANGED_ELSEWHERE (ABORTED) if it
 	// expects another role. The consequences that it expects are ignored.
 	PreviewChange(context.Context, *PreviewChangeRequest) (*PreviewChangeResponse, error)
+	// Restrict mutes or bans a user in a room, for a time or for good, or lifts
+	// that restriction; see Restriction. A second call replaces the restriction
+	// of the same kind. The user receives restriction_changed.
+	//
+	// Only the rank that has imposed a restriction, or a higher rank, can replace
+	// or lift it. The ranks are moderator, owner and operator.
+	//
+	// Callers: moderators of the room, for users with a lower role.
+	//
+	// Reasons:
+	//
+	//   - NO_SUCH_ROOM (NOT_FOUND) also for a thread, NOT_MEMBER
+	//     (PERMISSION_DENIED), NO_SUCH_USER (NOT_FOUND), DIRECT_ROOM
+	//     (FAILED_PRECONDITION), NOT_ACCEPTED (PERMISSION_DENIED) as for SetRole.
+	//   - NOT_ALLOWED (PERMISSION_DENIED) also for the mute of a user who never had
+	//     a role in the room.
+	//   - LIMIT (RESOURCE_EXHAUSTED) if the room has 10,000 restrictions.
+	//   - OPERATION_TOO_OLD (FAILED_PRECONDITION) if the call was delayed, and would
+	//     undo a newer one, or if its restriction would already have ended.
+	//
+	// Retry: safe. The duration of a delayed call counts from the time in its
+	// operation ID.
+	Restrict(context.Context, *RestrictRequest) (*RestrictResponse, error)
+	// ListRestrictions lists the mutes and then the bans that are in force in a
+	// room, each with the oldest account first. An operator's restrictions have
+	// neither a reason nor a moderator here.
+	//
+	// Callers: moderators of the room.
+	//
+	// Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED),
+	// NOT_ALLOWED (PERMISSION_DENIED).
+	ListRestrictions(context.Context, *ListRestrictionsRequest) (*ListRestrictionsResponse, error)
 	// ListRooms lists the active rooms of the caller with their unread counts and
 	// last messages, but no threads. The rooms to which the caller is invited are
 	// first. The others are sorted by the time of their last message or else of
@@ -822,6 +910,12 @@ func (UnimplementedRoomServiceServer) SetRole(context.Context, *SetRoleRequest) 
 }
 func (UnimplementedRoomServiceServer) PreviewChange(context.Context, *PreviewChangeRequest) (*PreviewChangeResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method PreviewChange not implemented")
+}
+func (UnimplementedRoomServiceServer) Restrict(context.Context, *RestrictRequest) (*RestrictResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Restrict not implemented")
+}
+func (UnimplementedRoomServiceServer) ListRestrictions(context.Context, *ListRestrictionsRequest) (*ListRestrictionsResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ListRestrictions not implemented")
 }
 func (UnimplementedRoomServiceServer) ListRooms(context.Context, *ListRoomsRequest) (*ListRoomsResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ListRooms not implemented")
@@ -1042,6 +1136,42 @@ func _RoomService_PreviewChange_Handler(srv interface{}, ctx context.Context, de
 	return interceptor(ctx, in, info, handler)
 }
 
+func _RoomService_Restrict_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(RestrictRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(RoomServiceServer).Restrict(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: RoomService_Restrict_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(RoomServiceServer).Restrict(ctx, req.(*RestrictRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _RoomService_ListRestrictions_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ListRestrictionsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(RoomServiceServer).ListRestrictions(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: RoomService_ListRestrictions_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(RoomServiceServer).ListRestrictions(ctx, req.(*ListRestrictionsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _RoomService_ListRooms_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(ListRoomsRequest)
 	if err := dec(in); err != nil {
@@ -1196,6 +1326,14 @@ var RoomService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "PreviewChange",
 			Handler:    _RoomService_PreviewChange_Handler,
+		},
+		{
+			MethodName: "Restrict",
+			Handler:    _RoomService_Restrict_Handler,
+		},
+		{
+			MethodName: "ListRestrictions",
+			Handler:    _RoomService_ListRestrictions_Handler,
 		},
 		{
 			MethodName: "ListRooms",

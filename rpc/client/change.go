@@ -46,7 +46,8 @@ func (c *Client) ChangeNotificationSettings(
 
 // ChangeRules changes some rules of a room, and returns the changed room. It
 // calls change as [Client.ChangeNotificationSettings] does. Only the owner may
-// change rules.
+// change rules, except that moderators may usually change the slow mode; see
+// [Rules.SetSlowMode].
 //
 // Errors: [ErrNoSuchRoom], [ErrNotMember], [ErrNotAllowed], [ErrDirectRoom].
 func (c *Client) ChangeRules(ctx context.Context, roomID string, change func(*Rules)) (Room, error) {

@@ -10,11 +10,11 @@ import (
 // it can translate the text or show a countdown. A hook sets them with
 // chat.RejectWith, and a client reads them with [DetailsOf].
 type ErrorDetails struct {
-	// Reason is the application's own name for the cause, such as "MUTED". It
-	// never changes [Reason] or what errors.Is reports.
+	// Reason is the application's own name for the cause, such as "COOLDOWN".
+	// It never changes [Reason] or what errors.Is reports.
 	Reason string
 
-	// Metadata has further facts, such as the end of a mute.
+	// Metadata has further facts, such as the end of that cooldown.
 	Metadata map[string]string
 
 	// RetryDelay is how long the user should wait before trying again, or 0.

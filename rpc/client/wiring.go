@@ -7,4 +7,5 @@ func init() {
 	wiring.ListMessages = listMessages
 	wiring.BindLogin = (*Client).bindLogin
 	wiring.WithStopCheck = withStopCheck
+	wiring.ChangedFields = changedFields
 }

@@ -150,6 +150,8 @@ func requests(room string) []proto.Message {
 		&chatpb.UpdateRoomRequest{OperationId: id(), RoomId: room, Topic: proto.String("Cake")},
 		&chatpb.JoinRoomRequest{OperationId: id(), Room: &chatpb.JoinRoomRequest_Name{Name: "lobby"}},
 		&chatpb.SetRoleRequest{OperationId: id(), RoomId: room, User: "bob", Role: chatpb.MemberRole_MEMBER_ROLE_INVITED},
+		&chatpb.RestrictRequest{OperationId: id(), RoomId: room, User: "bob", Kind: chatpb.RestrictionKind_RESTRICTION_KIND_MUTE},
+		&chatpb.ListRestrictionsRequest{RoomId: room},
 		&chatpb.ListRoomsRequest{},
 		&chatpb.PreviewChangeRequest{Change: &chatpb.PreviewChangeRequest_LeaveRoom{LeaveRoom: &chatpb.LeaveRoomRequest{RoomId: room}}},
 		&chatpb.GetOperationRequest{Id: id()},

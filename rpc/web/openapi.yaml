@@ -1183,6 +1183,10 @@ paths:
         that are already deleted. If one message cannot be deleted, the call
         deletes none.
       description: |-
+        With user, a moderator deletes that user's recent messages in the room and
+        its threads. The call examines up to 100,000 messages, newest first, and
+        deletes in steps. After an error, call it again to delete the rest.
+
         Callers: the sender of the messages, the user on whose behalf they were
         sent (see Message.requester), and moderators of the room. For a message
         with a type, only moderators and a sender who could edit it.
@@ -1386,6 +1390,9 @@ paths:
         Report. The sender is not informed. The caller can also report a message
         after hiding it, or after blocking its sender.
       description: |-
+        With Room.keeps_versions, the report also has the earlier versions that the
+        caller could have read, and the caller can report a deleted message.
+
         The files of the message count for the caller's file quota while the report
         keeps them. If they exceed that quota, the report keeps only the text.
 
@@ -1394,7 +1401,8 @@ paths:
         Reasons:
 
           - NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED).
-          - NO_SUCH_MESSAGE (NOT_FOUND) also for a deleted message.
+          - NO_SUCH_MESSAGE (NOT_FOUND) also for a deleted message without such a
+            version.
           - LIMIT (RESOURCE_EXHAUSTED) after 20 reports on one day (UTC).
 
         Retry: safe.
@@ -1583,8 +1591,9 @@ paths:
       summary: UpdateRoom changes the fields of a room that are set in the request.
       description: |-
         Callers: the owner, and members with the role in Rules.update, by default
-        moderators. Only the owner can change the rules. A new name for a public
-        room needs GetSettingsResponse.public_rooms. Only the application can change
+        moderators. Only the owner can change the rules, but see
+        Rules.set_slow_mode. A new name for a public room needs
+        GetSettingsResponse.public_rooms. Only the application can change
         the data of a room with a key, and an avatar that it has supplied. Except
         for the owner, a member needs the role in Rules.send, too, to write a new
         name, display name, topic, avatar or data.
@@ -1800,7 +1809,7 @@ paths:
           - BANNED removes a user, who then cannot join or be invited. It also
             removes the user's reactions in the room and its threads: from 100
             messages immediately, and from the others about a minute later, unless
-            the ban has ended by then.
+            the ban has ended by then. For a ban with an end, see Restrict.
           - READER, MEMBER and MODERATOR change the permissions of a member. A
             READER who leaves and joins again is still a READER. Only moderators
             can invite such a user, who then joins as a MEMBER.
@@ -1892,6 +1901,78 @@ paths:
           required: true
           schema:
             $ref: '#/definitions/raftchat.v1.PreviewChangeRequest'
+      tags:
+        - RoomService
+  /raftchat.v1.RoomService/Restrict:
+    post:
+      summary: |-
+        Restrict mutes or bans a user in a room, for a time or for good, or lifts
+        that restriction; see Restriction. A second call replaces the restriction
+        of the same kind. The user receives restriction_changed.
+      description: |-
+        Only the rank that has imposed a restriction, or a higher rank, can replace
+        or lift it. The ranks are moderator, owner and operator.
+
+        Callers: moderators of the room, for users with a lower role.
+
+        Reasons:
+
+          - NO_SUCH_ROOM (NOT_FOUND) also for a thread, NOT_MEMBER
+            (PERMISSION_DENIED), NO_SUCH_USER (NOT_FOUND), DIRECT_ROOM
+            (FAILED_PRECONDITION), NOT_ACCEPTED (PERMISSION_DENIED) as for SetRole.
+          - NOT_ALLOWED (PERMISSION_DENIED) also for the mute of a user who never had
+            a role in the room.
+          - LIMIT (RESOURCE_EXHAUSTED) if the room has 10,000 restrictions.
+          - OPERATION_TOO_OLD (FAILED_PRECONDITION) if the call was delayed, and would
+            undo a newer one, or if its restriction would already have ended.
+
+        Retry: safe. The duration of a delayed call counts from the time in its
+        operation ID.
+      operationId: RoomService_Restrict
+      responses:
+        "200":
+          description: A successful response.
+          schema:
+            $ref: '#/definitions/raftchat.v1.RestrictResponse'
+        default:
+          description: An error with code, message and details.
+          schema:
+            type: object
+      parameters:
+        - name: body
+          in: body
+          required: true
+          schema:
+            $ref: '#/definitions/raftchat.v1.RestrictRequest'
+      tags:
+        - RoomService
+  /raftchat.v1.RoomService/ListRestrictions:
+    post:
+      summary: |-
+        ListRestrictions lists the mutes and then the bans that are in force in a
+        room, each with the oldest account first. An operator's restrictions have
+        neither a reason nor a moderator here.
+      description: |-
+        Callers: moderators of the room.
+
+        Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED),
+        NOT_ALLOWED (PERMISSION_DENIED).
+      operationId: RoomService_ListRestrictions
+      responses:
+        "200":
+          description: A successful response.
+          schema:
+            $ref: '#/definitions/raftchat.v1.ListRestrictionsResponse'
+        default:
+          description: An error with code, message and details.
+          schema:
+            type: object
+      parameters:
+        - name: body
+          in: body
+          required: true
+          schema:
+            $ref: '#/definitions/raftchat.v1.ListRestrictionsRequest'
       tags:
         - RoomService
   /raftchat.v1.RoomService/ListRooms:
@@ -2456,6 +2537,72 @@ paths:
             $ref: '#/definitions/admin.v1.SetRoleRequest'
       tags:
         - AdminService
+  /raftchat.admin.v1.AdminService/Restrict:
+    post:
+      summary: |-
+        Restrict mutes or bans any user in any room or everywhere, or lifts that
+        restriction, as raftchat.v1.RoomService.Restrict does. Only an operator can
+        lift it again. A user of the application needs no account yet.
+      description: |-
+        A ban everywhere disables the account, as UpdateAccount does, and its end
+        enables the account again. UpdateAccountRequest.disabled lifts such a ban,
+        or takes its end away.
+
+        Reasons:
+
+          - NO_SUCH_ROOM, NO_SUCH_USER (NOT_FOUND).
+          - DIRECT_ROOM (FAILED_PRECONDITION) in a direct room, except for the mute of
+            one of its users.
+          - OPERATION_TOO_OLD (FAILED_PRECONDITION) as for RoomService.Restrict.
+
+        Retry: safe.
+      operationId: AdminService_Restrict
+      responses:
+        "200":
+          description: A successful response.
+          schema:
+            $ref: '#/definitions/admin.v1.RestrictResponse'
+        default:
+          description: An error with code, message and details.
+          schema:
+            type: object
+      parameters:
+        - name: body
+          description: |-
+            RestrictRequest needs exactly one of room_id and everywhere. Its other fields
+            are those of raftchat.v1.RestrictRequest.
+          in: body
+          required: true
+          schema:
+            $ref: '#/definitions/admin.v1.RestrictRequest'
+      tags:
+        - AdminService
+  /raftchat.admin.v1.AdminService/ListRestrictions:
+    post:
+      summary: |-
+        ListRestrictions lists the mutes and bans that are in force. Those that
+        apply everywhere are first, and then those of the oldest room. Without a
+        room or a user, it omits the bans by SetRole and the accounts that
+        UpdateAccount has disabled.
+      description: 'Reasons: NO_SUCH_ROOM, NO_SUCH_USER (NOT_FOUND).'
+      operationId: AdminService_ListRestrictions
+      responses:
+        "200":
+          description: A successful response.
+          schema:
+            $ref: '#/definitions/admin.v1.ListRestrictionsResponse'
+        default:
+          description: An error with code, message and details.
+          schema:
+            type: object
+      parameters:
+        - name: body
+          in: body
+          required: true
+          schema:
+            $ref: '#/definitions/admin.v1.ListRestrictionsRequest'
+      tags:
+        - AdminService
   /raftchat.admin.v1.AdminService/SetRecordKeeping:
     post:
       summary: |-
@@ -2504,9 +2651,8 @@ paths:
   /raftchat.admin.v1.AdminService/DeleteRoom:
     post:
       summary: |-
-        DeleteRoom deletes any room with its messages, threads and files. An open
-        report keeps its copies until it is resolved. The users of a deleted direct
-        room can begin a new one.
+        DeleteRoom deletes any room with its messages, threads and files. Reports
+        keep their copies. The users of a deleted direct room can begin a new one.
       description: |-
         Reasons: NO_SUCH_ROOM (NOT_FOUND), also if the room is already deleted, and
         LEGAL_HOLD (FAILED_PRECONDITION).
@@ -2559,7 +2705,8 @@ paths:
     post:
       summary: |-
         DeleteMessages deletes messages of any room or thread for everybody. Copies
-        in reports remain.
+        in reports remain. With user, it deletes that user's recent messages, as
+        raftchat.v1.MessageService.DeleteMessages does.
       description: |-
         Reasons: NO_SUCH_MESSAGE (NOT_FOUND), and LEGAL_HOLD (FAILED_PRECONDITION) for
         erase_deleted_senders. The call then deletes no message.
@@ -2587,7 +2734,7 @@ paths:
     post:
       summary: |-
         ListReports lists the reports of the last 30 days, oldest first. A page has
-        at most 20 reports.
+        at most 20 reports, and about 1 MiB.
       operationId: AdminService_ListReports
       responses:
         "200":
@@ -2611,8 +2758,7 @@ paths:
       summary: |-
         ResolveReport marks a report as resolved. It has no effect on a report that
         is already resolved. If the sender of the message is deleted, the report
-        loses the name, and after an erasure also the copies of this sender. If the
-        room is deleted, the report loses all copies.
+        loses the name, and after an erasure also the copies of this sender.
       description: |-
         Reasons: NO_SUCH_REPORT (NOT_FOUND) also for an expired report. List the
         reports again.
@@ -2760,14 +2906,15 @@ paths:
         Reasons, after which the call has changed no room:
 
           - NO_SUCH_USER (NOT_FOUND) names the unknown member.
+          - NO_SUCH_ROOM (NOT_FOUND) with must_exist.
           - LIMIT (RESOURCE_EXHAUSTED) for remove_others or archived in a room with
             more than 100 members.
           - OPERATION_TOO_OLD (FAILED_PRECONDITION) if the call would change the
             room, and has arrived after a call with a newer operation ID. This only
             concerns a call that is at least a second late, and only if one of the
-            two has remove_others, if both have archived, or if the newer one may
-            have removed a user whom this call adds. Read your data again, and use a
-            new ID.
+            two has remove_others, if both have archived or delete_after, or if the
+            newer one may have removed a user whom this call adds. Read your data
+            again, and use a new ID.
 
         Retry: safe. Without an operation ID, a retry counts as a new call, and can
         undo a newer one.
@@ -2842,9 +2989,9 @@ paths:
   /raftchat.admin.v1.HostService/Post:
     post:
       summary: |-
-        Post sends a message to any room or thread. Rules, bans and the hooks of
-        the application do not apply. A sender does not become a member, but the
-        export and the erasure of its account include the message.
+        Post sends a message to any room or thread. Rules, mutes, bans and the
+        hooks of the application do not apply. A sender does not become a member,
+        but the export and the erasure of its account include the message.
       description: |-
         Reasons: NO_SUCH_ROOM, NO_SUCH_USER, NO_SUCH_MESSAGE for reply_to or the
         root of a thread (NOT_FOUND).
@@ -3289,6 +3436,11 @@ definitions:
       avatarFromHost:
         type: boolean
         description: See display_name_from_host.
+      restriction:
+        $ref: '#/definitions/Restriction'
+        description: |-
+          The mute that applies everywhere, or for operators the ban of a disabled
+          account. Only set for the caller's own account, and for operators.
     description: |-
       Account is the information about a user that the caller may see.
 
@@ -3731,8 +3883,9 @@ definitions:
       rules:
         $ref: '#/definitions/Rules'
         description: |-
-          Replaces all rules if it is set. Here, the default of Rules.invite is
-          NOBODY, so that only the application adds members.
+          Replaces the rules that rules_mask names, or without a mask all rules if it
+          is set. Here, the default of Rules.invite is NOBODY, so that only the
+          application adds members.
       members:
         type: array
         items:
@@ -3776,6 +3929,28 @@ definitions:
         description: |-
           Makes the room keep the earlier versions of its messages. False changes
           nothing; see AdminService.SetRecordKeeping.
+      rulesMask:
+        type: string
+        description: |-
+          The rules to change, such as "slow_mode". It works like
+          raftchat.v1.UpdateRoomRequest.rules_mask.
+      deleteAfter:
+        type: string
+        description: |-
+          The cluster deletes the room when it and its threads have had no message
+          for this time, counted from this call at the earliest. It is at least a
+          minute, and the deletion can be a minute late. 0 keeps the room. If the
+          field is not set, the room keeps its value.
+
+          A legal hold defers the deletion, sinks still receive all messages, and
+          reports keep their copies. After 30 more days, the cluster forgets who was
+          a member. A subscription that resumes from before the deletion then misses
+          that event.
+      mustExist:
+        type: boolean
+        description: |-
+          Fail with NO_SUCH_ROOM instead of creating the room, for example to archive
+          a room that may have been deleted.
   EnsureRoomResponse:
     type: object
     properties:
@@ -3902,6 +4077,11 @@ definitions:
       report:
         $ref: '#/definitions/ExportedReport'
         description: A complaint of the user.
+      restriction:
+        $ref: '#/definitions/Restriction'
+        description: |-
+          A mute or a ban of the user in a room. It follows the record of that
+          room.
     description: ExportRecord is one item of the data of a user. Later versions can
       add kinds.
   ExportRoomsRequest:
@@ -4397,7 +4577,7 @@ definitions:
         $ref: '#/definitions/MemberRole'
         description: |-
           BANNED, or a role from INVITED to OWNER. In a direct room, it is MEMBER. It
-          is not set with thread_root, and may be omitted with hidden.
+          is not set with thread_root, and may be omitted with hidden or mute.
       restrictedBy:
         $ref: '#/definitions/MemberRole'
         description: |-
@@ -4439,6 +4619,15 @@ definitions:
         description: |-
           The IDs of up to 1,000 messages of the room or its threads that the user
           has hidden.
+      mute:
+        $ref: '#/definitions/Restriction'
+        description: |-
+          The user's mute in the room, in a membership without a role. Only end_time,
+          reason, create_time and restricted_by count. It also applies to a room with
+          new messages.
+      ban:
+        $ref: '#/definitions/Restriction'
+        description: The end and the reason of the role BANNED, as for mute.
     description: |-
       ImportedMembership is the role of a user in a room, or the state of a member
       who follows one of its threads. It applies only once, and only until the room
@@ -4590,6 +4779,11 @@ definitions:
       legalHold:
         type: boolean
         description: It implies keeps_versions.
+      deleteAfter:
+        type: string
+        description: |-
+          See EnsureRoomRequest.delete_after. It needs room_key, and counts from the
+          import.
     description: ImportedRoomDetails has the fields of raftchat.v1.Room with the same
       names.
   ImportedUser:
@@ -4654,6 +4848,14 @@ definitions:
         description: |-
           See raftchat.v1.GetOwnAccountResponse.storage_key. With it, the user can
           still read the drafts on their devices.
+      mute:
+        $ref: '#/definitions/Restriction'
+        description: |-
+          The user's mute everywhere; see ImportedMembership.mute. It also applies to
+          an existing account, but only once.
+      ban:
+        $ref: '#/definitions/Restriction'
+        description: The end and the reason of disabled.
     description: |-
       ImportedUser is an account of another cluster. Most fields are those of
       raftchat.v1.Account.
@@ -4976,7 +5178,7 @@ definitions:
         $ref: '#/definitions/Room'
         description: |-
           The room of the message or, for a message in a thread, the room of the
-          thread.
+          thread. A deleted room has delete_time, and keeps its names here.
       messageDeleted:
         type: boolean
         description: Whether the reported message is deleted or has expired by now.
@@ -5671,7 +5873,7 @@ definitions:
         $ref: '#/definitions/Message'
         description: |-
           The message as it was at the time of the report, without mentions and
-          reactions.
+          reactions. If it was already deleted, it has its last content.
       context:
         type: array
         items:
@@ -5680,11 +5882,20 @@ definitions:
           Up to five messages before the reported message and five after it, oldest
           first, as far as the rules of the room let the reporter read them. Of their
           content, only the first 1,024 bytes of the text are copied.
+      versions:
+        type: array
+        items:
+          $ref: '#/definitions/Message'
+        description: |-
+          The earlier contents of message that the reporter could have read, oldest
+          first, if the room keeps versions. create_time is when each was written.
     description: |-
       Report is a complaint about a message. The cluster keeps it for 30 days.
 
       An author could otherwise remove the evidence, so a report has copies of the
-      messages. The copies remain when the messages are edited, deleted or expire.
+      messages. The copies remain when the messages are edited, deleted or expire,
+      and when their room is deleted.
+
       The erasure of an account removes what that account has written, with one
       exception: an open report keeps the name and the copies of the reported
       message's sender, until the report is resolved or expires.
@@ -5726,6 +5937,72 @@ definitions:
           report that is already resolved.
   ResolveReportResponse:
     type: object
+  Restriction:
+    type: object
+    properties:
+      kind:
+        $ref: '#/definitions/RestrictionKind'
+        description: What the user cannot do.
+      user:
+        type: string
+        description: The name of the restricted user.
+      roomId:
+        type: string
+        description: Empty if the restriction applies everywhere.
+      endTime:
+        type: string
+        format: date-time
+        description: Not set if the restriction lasts until it is lifted.
+      reason:
+        type: string
+        description: |-
+          Plain text of at most 1,024 bytes, or empty. A user does not see the reason
+          of a moderator whom that user blocks.
+      createTime:
+        type: string
+        format: date-time
+        description: |-
+          Not set for a ban by SetRole, or for an account that UpdateAccount has
+          disabled.
+      moderator:
+        type: string
+        description: |-
+          The user who has imposed the restriction. Empty for the application, and if
+          the account is deleted. The restricted user does not learn this field or
+          the next one.
+      restrictedBy:
+        $ref: '#/definitions/MemberRole'
+        description: |-
+          The lowest role that may lift the restriction: MODERATOR or OWNER, or
+          NOBODY if only an operator may.
+    description: |-
+      Restriction is a mute or a ban of a user, in a room or everywhere. A user can
+      have one of each kind in each place. Only that user, the room's moderators,
+      operators and the application learn its reason.
+
+      A restriction ends by the clock of the cluster, at the same moment on all
+      nodes. It outlasts leaving the room, a restore, and an export with its
+      import.
+  RestrictionKind:
+    type: string
+    enum:
+      - RESTRICTION_KIND_UNSPECIFIED
+      - RESTRICTION_KIND_MUTE
+      - RESTRICTION_KIND_BAN
+    default: RESTRICTION_KIND_UNSPECIFIED
+    description: |-
+      RestrictionKind is the kind of a Restriction.
+
+       - RESTRICTION_KIND_MUTE: The user keeps the role, but each call that other users would see fails
+      with MUTED: messages, edits, reactions, pins, signals, invitations, changes
+      of rooms and of other users' roles, and a new display name, avatar or data.
+      The user can still read, join, leave, report, block and delete.
+
+      A mute in a room covers its threads. It also freezes the profile while the
+      user is a member, or regardless of that if an operator has imposed it. A
+      mute everywhere also prevents new rooms.
+       - RESTRICTION_KIND_BAN: In a room, the role BANNED. Its end lets the user join again, but adds
+      nobody. Everywhere, a disabled account, whose sessions end.
   Role:
     type: string
     enum:
@@ -5910,6 +6187,18 @@ definitions:
         description: |-
           Whether the room keeps no versions any more, but still has some. Only set in
           the lists of operators.
+      restriction:
+        $ref: '#/definitions/Restriction'
+        description: |-
+          The caller's ban from the room, or else the caller's mute in it or in the
+          parent of this thread. Not set in events, or for a ban by SetRole. See
+          Account.restriction for a mute that applies everywhere.
+      deleteAfter:
+        type: string
+        description: |-
+          The time after its last message at which the cluster deletes the room; see
+          raftchat.admin.v1.EnsureRoomRequest.delete_after. Not set for a room that
+          stays, or for a thread.
     description: Room is a conversation.
   RoomKind:
     type: string
@@ -6017,6 +6306,12 @@ definitions:
       guestsAllowed:
         type: boolean
         description: Guests can join this public room without an invitation.
+      setSlowMode:
+        $ref: '#/definitions/MemberRole'
+        description: |-
+          Change slow_mode, with an UpdateRoomRequest that has only this rule in its
+          rules_mask and changes nothing else. The default is MODERATOR, but NOBODY
+          in a room with a key. The owner always may.
     description: |-
       Rules contains the lowest role that each action in a room needs. READER,
       MEMBER, MODERATOR, OWNER and NOBODY are allowed, and UNSPECIFIED stands for
@@ -6725,8 +7020,20 @@ definitions:
           If the account of a sender is deleted, also erase it, as
           DeleteAccountRequest.erase would have done: in all rooms, and in resolved
           reports. The message that identifies the sender may already be deleted.
+      user:
+        type: string
+        description: 'Instead of seqs: the name of the user whose recent messages
+          are deleted.'
+      maxAge:
+        type: string
+        description: 'With user: the age of the oldest message that is deleted. Required.'
   admin.v1.DeleteMessagesResponse:
     type: object
+    properties:
+      deleted:
+        type: integer
+        format: int64
+        description: 'With user: the number of messages that this attempt has deleted.'
   admin.v1.DeleteRoomRequest:
     type: object
     properties:
@@ -6809,6 +7116,36 @@ definitions:
         description: Oldest account first.
       nextPageToken:
         type: string
+  admin.v1.ListRestrictionsRequest:
+    type: object
+    properties:
+      roomId:
+        type: string
+        description: List only the restrictions in this room.
+      pageSize:
+        type: integer
+        format: int32
+      pageToken:
+        type: string
+      user:
+        type: string
+        description: List only the restrictions of this user.
+  admin.v1.ListRestrictionsResponse:
+    type: object
+    properties:
+      restrictions:
+        type: array
+        items:
+          $ref: '#/definitions/Restriction'
+        description: In the order that the method describes.
+      nextPageToken:
+        type: string
+      rooms:
+        type: array
+        items:
+          $ref: '#/definitions/Room'
+        description: The rooms of these restrictions, without the fields that depend
+          on a user.
   admin.v1.ListRoomsRequest:
     type: object
     properties:
@@ -6871,6 +7208,44 @@ definitions:
         $ref: '#/definitions/Room'
         description: The room before the change, without the fields that depend on
           a user.
+  admin.v1.RestrictRequest:
+    type: object
+    properties:
+      operationId:
+        type: string
+      roomId:
+        type: string
+      user:
+        type: string
+        description: The name of the user.
+      kind:
+        $ref: '#/definitions/RestrictionKind'
+        description: MUTE or BAN, also with lift.
+      duration:
+        type: string
+        description: If it is not set or 0, the restriction lasts until it is lifted.
+      reason:
+        type: string
+        description: Plain text that the user sees, at most 1,024 bytes. It may be
+          empty.
+      lift:
+        type: boolean
+        description: Lift the restriction of this kind in this place, if there is
+          one.
+      everywhere:
+        type: boolean
+        description: Restrict the account instead of one membership.
+    description: |-
+      RestrictRequest needs exactly one of room_id and everywhere. Its other fields
+      are those of raftchat.v1.RestrictRequest.
+  admin.v1.RestrictResponse:
+    type: object
+    properties:
+      restriction:
+        $ref: '#/definitions/Restriction'
+        description: |-
+          The user's restriction of this kind after the call. Not set if there is
+          none.
   admin.v1.SetRoleRequest:
     type: object
     properties:
@@ -6972,8 +7347,20 @@ definitions:
           type: string
           format: uint64
         description: 1 to 100 sequence numbers.
+      user:
+        type: string
+        description: 'Instead of seqs: the name of the user whose recent messages
+          are deleted.'
+      maxAge:
+        type: string
+        description: 'With user: the age of the oldest message that is deleted. Required.'
   raftchat.v1.DeleteMessagesResponse:
     type: object
+    properties:
+      deleted:
+        type: integer
+        format: int64
+        description: 'With user: the number of messages that this attempt has deleted.'
   raftchat.v1.DeleteRoomRequest:
     type: object
     properties:
@@ -7105,6 +7492,32 @@ definitions:
         description: |-
           See ListAccountsResponse: a page may be short or empty although more pages
           follow.
+  raftchat.v1.ListRestrictionsRequest:
+    type: object
+    properties:
+      roomId:
+        type: string
+      pageSize:
+        type: integer
+        format: int32
+      pageToken:
+        type: string
+      user:
+        type: string
+        description: List only the restrictions of this user.
+  raftchat.v1.ListRestrictionsResponse:
+    type: object
+    properties:
+      restrictions:
+        type: array
+        items:
+          $ref: '#/definitions/Restriction'
+        description: In the order that the method describes.
+      nextPageToken:
+        type: string
+        description: |-
+          See ListAccountsResponse: a page may be short or empty although more pages
+          follow.
   raftchat.v1.ListRoomsRequest:
     type: object
     properties:
@@ -7168,6 +7581,41 @@ definitions:
         items:
           type: string
         description: Up to five of the users whose invitations end.
+  raftchat.v1.RestrictRequest:
+    type: object
+    properties:
+      operationId:
+        type: string
+      roomId:
+        type: string
+      user:
+        type: string
+        description: The name of the user.
+      kind:
+        $ref: '#/definitions/RestrictionKind'
+        description: MUTE or BAN, also with lift.
+      duration:
+        type: string
+        description: |-
+          From a second to 3,650 days. If it is not set or 0, the restriction lasts
+          until it is lifted.
+      reason:
+        type: string
+        description: Plain text that the user sees, at most 1,024 bytes. It may be
+          empty.
+      lift:
+        type: boolean
+        description: |-
+          Lift the restriction of this kind, if there is one. duration and reason
+          must not be set.
+  raftchat.v1.RestrictResponse:
+    type: object
+    properties:
+      restriction:
+        $ref: '#/definitions/Restriction'
+        description: |-
+          The user's restriction of this kind after the call. Not set if there is
+          none.
   raftchat.v1.SetRoleRequest:
     type: object
     properties:

@@ -63,6 +63,7 @@ func (r *largeRoom) sendAsNewcomer(d client.Draft) uint64 {
 // or that no large room has.
 var unsharedEvents = []string{
 	"messagesHidden", "settingsChanged", "accountChanged", "blocksChanged", "archiveChanged", "savedChanged",
+	"restrictionChanged",
 	"messageReported", "accountDeleted", "eventsSkipped",
 }
 

@@ -46,6 +46,10 @@ func (e *exporter) writeUser(ctx context.Context, u *adminpb.ImportedUser) (err 
 		return err
 	}
 
+	if err := setRestrictions(l, u.Mute, u.Ban); err != nil {
+		return err
+	}
+
 	if len(u.Blocked) > 0 {
 		blocks := migration.UserFields{SourceID: u.SourceId, Blocks: u.Blocked}
 		e.blocks = append(e.blocks, migration.Line{User: u.Name, UserFields: blocks})
@@ -83,6 +87,9 @@ func (e *exporter) writeRoom(ctx context.Context, r *adminpb.ImportMessagesReque
 	l.KeepsVersions = r.Details.KeepsVersions
 	l.LegalHold = r.Details.LegalHold
 	l.ArchivedForAll = r.Details.Archived
+	if r.Details.DeleteAfter != nil {
+		l.DeleteAfter = r.Details.DeleteAfter.AsDuration().String()
+	}
 	if r.RoomName != "" { // also if it is false, so that no option makes the room public
 		l.Public = &r.Public
 	}
@@ -205,7 +212,7 @@ func (e *exporter) writeMember(m *adminpb.ImportedMembership) error {
 		return err
 	}
 
-	e.out.write(&migration.Line{
+	l := &migration.Line{
 		Selector: e.room,
 		Member:   m.User,
 		Thread:   m.ThreadRoot,
@@ -220,8 +227,21 @@ func (e *exporter) writeMember(m *adminpb.ImportedMembership) error {
 			Archived:         m.Archived,
 			Hidden:           m.Hidden,
 		},
-	})
+	}
+	if err := setRestrictions(l, m.Mute, m.Ban); err != nil {
+		return err
+	}
+
+	e.out.write(l)
 	return nil
+}
+
+func setRestrictions(l *migration.Line, mute, ban *chatpb.Restriction) (err error) {
+	if l.Mute, err = formatProto(mute); err != nil {
+		return err
+	}
+	l.Ban, err = formatProto(ban)
+	return err
 }
 
 // formatTime returns "" for nil.

@@ -18,6 +18,7 @@ import (
 
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/types/known/durationpb"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"example.com/chat/internal/base/textinput"
@@ -149,6 +150,8 @@ func fillRecord(rec *record, l *migration.Line) (err error) {
 			"members; name its author in sender, and describe users and rooms on lines of their own")
 	case hasMember && (hasUser || hasRoom || hasProfile):
 		return errors.New("a member has fields of a user or a room; describe these on lines of their own")
+	case (l.Mute != nil || l.Ban != nil) && !hasMember && !hasUser:
+		return errors.New("mute and ban describe a user or a member; add user or member, or remove them")
 	case hasUser && l.User == "":
 		return errors.New("source_id or another field describes a user; add user, or remove it")
 	case hasUser:
@@ -241,6 +244,8 @@ func fillUser(rec *record, l *migration.Line) error {
 		LoginTime:           p.optionalTime("login_time", l.LoginTime),
 		Blocked:             l.Blocks,
 		StorageKey:          l.StorageKey,
+		Mute:                parseProto[chatpb.Restriction](&p, "mute", l.Mute),
+		Ban:                 parseProto[chatpb.Restriction](&p, "ban", l.Ban),
 		Privacy: &chatpb.Privacy{
 			HidePresence:      l.HidePresence,
 			HideReadMarkers:   l.HideReadMarkers,
@@ -257,7 +262,7 @@ func fillRoom(rec *record, l *migration.Line) error {
 	rec.members = l.Members
 	rec.public = l.Public
 	hasSwitch := l.HidesAudience || l.ArchivedForAll || l.KeepsVersions || l.LegalHold
-	if l.Time+l.Data+l.AvatarURI+l.AvatarFile == "" && l.Rules == nil && !hasSwitch {
+	if l.Time+l.Data+l.AvatarURI+l.AvatarFile+l.DeleteAfter == "" && l.Rules == nil && !hasSwitch {
 		return nil
 	}
 
@@ -272,6 +277,7 @@ func fillRoom(rec *record, l *migration.Line) error {
 		KeepsVersions:  l.KeepsVersions,
 		LegalHold:      l.LegalHold,
 		Archived:       l.ArchivedForAll,
+		DeleteAfter:    p.optionalDuration("delete_after", l.DeleteAfter),
 	}
 	rec.addFile(localFile{path: l.AvatarFile, isPreview: true, uri: &rec.details.AvatarUri})
 	return p.err
@@ -351,6 +357,8 @@ func fillMember(rec *record, l *migration.Line) error {
 		NotificationSettings: parseProto[chatpb.NotificationSettings](&p, "notifications", l.Notifications),
 		Archived:             l.Archived,
 		Hidden:               l.Hidden,
+		Mute:                 parseProto[chatpb.Restriction](&p, "mute", l.Mute),
+		Ban:                  parseProto[chatpb.Restriction](&p, "ban", l.Ban),
 	}
 	return p.err
 }
@@ -391,6 +399,19 @@ func (p *fieldParser) optionalTime(field, value string) *timestamppb.Timestamp {
 		return nil
 	}
 	return p.time(field, value)
+}
+
+// optionalDuration returns nil for an empty value.
+func (p *fieldParser) optionalDuration(field, value string) *durationpb.Duration {
+	if value == "" {
+		return nil
+	}
+
+	d, err := time.ParseDuration(value)
+	if err != nil {
+		p.fail("%s is not a duration; write it like 90m or 24h", field)
+	}
+	return durationpb.New(d)
 }
 
 // parseWord returns the value of an enum that has a word, or 0 for "".

@@ -67,7 +67,8 @@ func (im *importer) createMembers() {
 }
 
 func (im *importer) addMembership(r record) {
-	if r.membership.Role != chatpb.MemberRole_MEMBER_ROLE_BANNED { // bans precede the messages
+	isRestriction := r.membership.Role == chatpb.MemberRole_MEMBER_ROLE_BANNED || r.membership.Mute != nil
+	if !isRestriction { // which precede the messages
 		im.addWaitingMembers(r.room)
 	}
 

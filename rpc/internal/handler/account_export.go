@@ -78,6 +78,8 @@ func toExportRecord(item any) *chatpb.ExportRecord {
 	switch i := item.(type) {
 	case state.Room:
 		out.Kind = &chatpb.ExportRecord_Room{Room: toRoom(i)}
+	case state.Restriction:
+		out.Kind = &chatpb.ExportRecord_Restriction{Restriction: toRestriction(i)}
 	case state.Message:
 		out.Kind = &chatpb.ExportRecord_Message{Message: toMessage(i)}
 	case state.OwnReactions:

@@ -53,6 +53,8 @@ func describeExportRecord(r *chatpb.ExportRecord) string {
 		return fmt.Sprintln("hidden", k.HiddenMessage.RoomId, k.HiddenMessage.Seq)
 	case *chatpb.ExportRecord_Report:
 		return fmt.Sprintln("report", k.Report.MessageId.RoomId, k.Report.MessageId.Seq, k.Report.Reason)
+	case *chatpb.ExportRecord_Restriction:
+		return fmt.Sprintln("restriction", k.Restriction.RoomId, int(k.Restriction.Kind))
 	default:
 		return fmt.Sprintln("blocked", r.GetBlockedUser())
 	}
@@ -130,6 +132,8 @@ func (s storedRecords) describe(account uint64) (lines []string) {
 		case 'L':
 			addIf(n[0] == account && n[1] == listSaved, "saved", formatRoomID(n[2]), n[3])
 			addIf(n[0] == account && n[1] == listBlocked && name(n[2]) != "", "blocked", name(n[2]))
+		case 'q':
+			addIf(n[2] == account && n[0] != 0 && !s.isDeleted(n[0]), "restriction", formatRoomID(n[0]), n[1])
 		case 'R':
 			r := decodeRecord(value, &fsmpb.Report{})
 			addIf(r.Reporter == account, "report", formatRoomID(r.Room), r.Seq, r.Reason)

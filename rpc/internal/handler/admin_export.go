@@ -71,6 +71,7 @@ func toExportedRoom(r state.ExportedRoom) *adminpb.ImportMessagesRequest {
 			KeepsVersions:  room.KeepsVersions,
 			LegalHold:      room.LegalHold,
 			Archived:       room.Archived,
+			DeleteAfter:    room.DeleteAfter,
 		},
 	}
 
@@ -136,9 +137,23 @@ func toExportedMembership(m state.ExportedMembership) *adminpb.ImportedMembershi
 		FirstUnread:          formatPlace(m.FirstUnread),
 		NotificationSettings: toNotificationSettings(m.Settings),
 		Archived:             m.Archived,
+		Mute:                 toExportedRestriction(m.Mute),
+		Ban:                  toExportedRestriction(m.Ban),
 	}
 	for _, place := range m.Hidden {
 		out.Hidden = append(out.Hidden, formatPlace(place))
+	}
+	return out
+}
+
+// toExportedRestriction returns the fields of a restriction that an import
+// takes, or nil.
+func toExportedRestriction(r state.Restriction) *chatpb.Restriction {
+	out := toRestriction(r)
+	if out != nil {
+		out.Kind = 0
+		out.User = ""
+		out.RoomId = ""
 	}
 	return out
 }
@@ -207,5 +222,7 @@ func (s hostService) exportUser(v *state.View, user string) (*adminpb.ImportedUs
 		LoginTime:           own.LoginTime,
 		Blocked:             a.Blocked,
 		StorageKey:          a.StorageKey,
+		Mute:                toExportedRestriction(a.Mute),
+		Ban:                 toExportedRestriction(a.Ban),
 	}, err
 }

@@ -232,6 +232,7 @@ func toImportedDetails(d *adminpb.ImportedRoomDetails) *state.ImportedDetails {
 		KeepsVersions:  d.KeepsVersions,
 		LegalHold:      d.LegalHold,
 		Archived:       d.Archived,
+		DeleteAfterMs:  toPeriodMS(d.DeleteAfter),
 	}
 }
 

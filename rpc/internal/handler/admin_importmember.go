@@ -206,18 +206,24 @@ func (c *importCall) convertMembership(m *adminpb.ImportedMembership) (out *stat
 	switch {
 	case out.Role < 0, out.Role == state.RoleNone, out.Role > state.RoleOwner:
 		return nil, grpcerr.Invalid("role", "is not BANNED, INVITED, READER, MEMBER, MODERATOR or OWNER")
-	case out.Role == 0 && m.ThreadRoot == "" && len(m.Hidden) == 0:
+	case out.Role == 0 && m.ThreadRoot == "" && len(m.Hidden) == 0 && m.Mute == nil:
 		return nil, grpcerr.Invalid("role", "is missing; add it")
+	case m.Mute != nil && (out.Role != 0 || m.ThreadRoot != ""):
+		return nil, grpcerr.Invalid("mute", "is set together with a role or a thread; give it a membership of its own")
+	case m.Ban != nil && out.Role != state.RoleBanned:
+		return nil, grpcerr.Invalid("ban", "needs the role BANNED")
 	case out.RestrictedBy != 0 && !isRank:
 		return nil, grpcerr.Invalid("restricted_by", "is not MODERATOR, OWNER or NOBODY")
 	}
 
-	var settingsErr, inviterErr error
+	var settingsErr, inviterErr, muteErr, banErr error
+	out.Mute, muteErr = toImportedRestriction("mute", m.Mute)
+	out.Ban, banErr = toImportedRestriction("ban", m.Ban)
 	if m.NotificationSettings != nil {
 		out.Settings, settingsErr = parseNotificationSettings(m.NotificationSettings)
 	}
 	if m.Inviter != "" {
 		out.Inviter, inviterErr = c.accountName("inviter", m.Inviter)
 	}
-	return out, cmp.Or(settingsErr, inviterErr, checkImportCount("hidden", len(m.Hidden)))
+	return out, cmp.Or(settingsErr, inviterErr, muteErr, banErr, checkImportCount("hidden", len(m.Hidden)))
 }

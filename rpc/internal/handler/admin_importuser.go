@@ -55,6 +55,9 @@ func (c *importCall) convertAccount(u *adminpb.ImportedUser) (*state.ImportedAcc
 	if kind := cmp.Or(out.Kind, state.Person); kind != state.Person && kind != state.Guest && kind != state.Bot {
 		return nil, grpcerr.Invalid("kind", "is not PERSON, GUEST or BOT")
 	}
+	if u.Ban != nil && !u.Disabled {
+		return nil, grpcerr.Invalid("ban", "needs disabled")
+	}
 	if n := len(u.StorageKey); n != 0 && n != state.StorageKeySize {
 		return nil, grpcerr.Invalid("storage_key", "has %d bytes; it needs %d, or none", n, state.StorageKeySize)
 	}
@@ -64,7 +67,13 @@ func (c *importCall) convertAccount(u *adminpb.ImportedUser) (*state.ImportedAcc
 			out.Blocked = append(out.Blocked, name)
 		}
 	}
+
+	var muteErr, banErr error
+	out.Mute, muteErr = toImportedRestriction("mute", u.Mute)
+	out.Ban, banErr = toImportedRestriction("ban", u.Ban)
 	return out, cmp.Or(
+		muteErr,
+		banErr,
 		checkImportCount("blocked", len(u.Blocked)),
 		checkSize("avatar_uri", u.AvatarUri, state.MaxTopic),
 		checkSize("data", u.Data, state.MaxData),

@@ -24,6 +24,15 @@ func toDuration(ms int64) *durationpb.Duration {
 	return durationpb.New(time.Duration(ms) * time.Millisecond)
 }
 
+// toPeriodMS converts a duration for which 0 means forever. Any other duration
+// below a millisecond becomes 1, which the validation rejects.
+func toPeriodMS(d *durationpb.Duration) int64 {
+	if ms := d.AsDuration().Milliseconds(); ms != 0 || d.AsDuration() == 0 {
+		return ms
+	}
+	return 1
+}
+
 // toOwnAccount converts an account for its owner. Use toAccount for other
 // callers.
 func toOwnAccount(a state.Account) *chatpb.Account {
@@ -36,6 +45,7 @@ func toOwnAccount(a state.Account) *chatpb.Account {
 		Data:        a.Data,
 		Kind:        chatpb.AccountKind(a.Kind),
 		Operator:    a.Operator,
+		Restriction: toRestriction(a.Restriction),
 
 		DisplayNameFromHost: a.DisplayNameFromHost,
 		AvatarFromHost:      a.AvatarFromHost,
@@ -54,6 +64,7 @@ func toAccount(viewer *state.Viewer, a state.Account) *chatpb.Account {
 	if a.ID != viewer.Account() {
 		out.Privacy = nil
 		out.Operator = false
+		out.Restriction = nil
 	}
 
 	seesData, seesPresence, _ := viewer.Sees(a.ID) // both are false after an error
@@ -107,8 +118,12 @@ func toRoom(r state.Room) *chatpb.Room {
 		UnreadMentions:       r.UnreadMentions,
 		NotificationSettings: toNotificationSettings(r.Settings),
 		Archived:             r.Archived,
+		Restriction:          toRestriction(r.Restriction),
 	}
 
+	if r.DeleteAfterMS != 0 {
+		out.DeleteAfter = toDuration(r.DeleteAfterMS)
+	}
 	if r.Parent != 0 {
 		out.ThreadRoot = &chatpb.MessageId{RoomId: formatRoomID(r.Parent), Seq: r.RootSeq}
 	}
@@ -127,6 +142,7 @@ func toRoom(r state.Room) *chatpb.Room {
 			HideHistory:     r.Rules.HideHistory,
 			ThreadReply:     chatpb.MemberRole(r.Rules.ThreadReply),
 			GuestsAllowed:   r.Rules.GuestsAllowed,
+			SetSlowMode:     chatpb.MemberRole(r.Rules.SetSlowMode),
 		}
 		if r.Rules.SlowModeMs > 0 {
 			out.Rules.SlowMode = toDuration(r.Rules.SlowModeMs)
@@ -155,15 +171,11 @@ func toStateRules(r *chatpb.Rules) *state.Rules {
 		HideHistory:     r.HideHistory,
 		ThreadReply:     state.Role(r.ThreadReply),
 		GuestsAllowed:   r.GuestsAllowed,
+		SetSlowMode:     state.Role(r.SetSlowMode),
 	}
 
 	if r.Retention != nil {
-		retention := r.Retention.AsDuration().Milliseconds()
-		if retention == 0 && r.Retention.AsDuration() != 0 {
-			// A retention of 0 would mean forever. The validation rejects 1.
-			retention = 1
-		}
-		out.RetentionMs = &retention
+		out.RetentionMs = new(toPeriodMS(r.Retention))
 	}
 	return out
 }
@@ -244,6 +256,9 @@ func toReport(r state.Report) *chatpb.Report {
 	}
 	for _, m := range r.Context {
 		out.Context = append(out.Context, toMessage(m))
+	}
+	for _, m := range r.Versions {
+		out.Versions = append(out.Versions, toMessage(m))
 	}
 	return out
 }
@@ -326,6 +341,11 @@ func toEvent(e *state.Event, cursor string) *chatpb.Event {
 		out.Kind = &chatpb.Event_BlocksChanged{BlocksChanged: &chatpb.BlocksChanged{}}
 	case state.SavedChanged:
 		out.Kind = &chatpb.Event_SavedChanged{SavedChanged: &chatpb.SavedChanged{}}
+	case state.RestrictionChanged:
+		restriction := toRestriction(e.Object.(state.Restriction))
+		out.Kind = &chatpb.Event_RestrictionChanged{
+			RestrictionChanged: &chatpb.RestrictionChanged{RoomId: room, Restriction: restriction},
+		}
 	case state.ArchiveChanged:
 		out.Kind = &chatpb.Event_ArchiveChanged{
 			ArchiveChanged: &chatpb.ArchiveChanged{RoomId: room, Archived: e.Object.(bool)},

@@ -70,6 +70,8 @@ func newFilledEvent(t *testing.T, kind state.Kind) state.Event {
 		e.Object = newFilled[*state.NotificationSettings](t)
 	case state.ArchiveChanged:
 		e.Object = true
+	case state.RestrictionChanged:
+		e.Object = newFilled[state.Restriction](t)
 	case state.AccountChanged:
 		e.Object = newFilled[state.Account](t)
 	case state.MessageReported:
@@ -161,6 +163,8 @@ func TestConversions_Complete(t *testing.T) {
 		state.ArchiveChanged:  {"Position", "Restricted", "IsReadReceipt", "AccountOnly", "Imported", "Parent", "Account", "Name", "Seq", "Seqs", "Text", "Offset", "Session"},
 		state.BlocksChanged:   {"Position", "Restricted", "IsReadReceipt", "AccountOnly", "Imported", "Room", "Parent", "Account", "Name", "Seq", "Seqs", "Text", "Offset", "Session"},
 		state.SavedChanged:    {"Position", "Restricted", "IsReadReceipt", "AccountOnly", "Imported", "Room", "Parent", "Account", "Name", "Seq", "Seqs", "Text", "Offset", "Session"},
+
+		state.RestrictionChanged: {"Position", "Restricted", "IsReadReceipt", "AccountOnly", "Imported", "Parent", "Account", "Name", "Seq", "Seqs", "Text", "Offset", "Session"},
 	} {
 		e := newFilledEvent(t, kind)
 		unset := []string{"raftchat.v1.Event.room", "raftchat.v1.Event.user"}

@@ -194,6 +194,7 @@ func (p *product) queueSilentUser(name string, earlier uint64) {
 	p.queue(name, newText(p.news, "hello"))
 	p.queue(name, &state.ReportMessage{Room: p.news, Seq: 1, Reason: "rude"})
 	p.queue(name, &state.LeaveRoom{Room: p.news})
+	p.queue("owner", &state.Restrict{Room: p.news, Name: name, Kind: state.Mute})
 
 	p.queue("owner", newText(p.spam, "hello"))
 	p.queue("owner", &state.DeleteMessages{Room: p.spam, Seqs: []uint64{earlier + 1}})

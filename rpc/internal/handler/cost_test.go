@@ -6,8 +6,11 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/types/known/durationpb"
+	"google.golang.org/protobuf/types/known/fieldmaskpb"
 
 	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/state"
@@ -86,6 +89,10 @@ var (
 	// reads the room.
 	upToDeletedUnread = growth{maxRecords: 10_100}
 
+	// The deletion of a user's recent messages reads up to 100,000 messages
+	// from that time, because they have no index by sender.
+	upToRecentMessages = growth{maxRecords: maxRecentMessages + 100}
+
 	// A search reads a word record for each 64 messages that it skips.
 	withWordRecords = growth{recordsPerUser: 0.1}
 
@@ -135,6 +142,9 @@ func costRows(p *product) []costRow {
 		files       = chatpb.MessageFilter_MESSAGE_FILTER_FILES
 		mentions    = chatpb.MessageFilter_MESSAGE_FILTER_MENTIONS
 		oldestFirst = chatpb.Order_ORDER_OLDEST_FIRST
+
+		mute = chatpb.RestrictionKind_RESTRICTION_KIND_MUTE
+		ban  = chatpb.RestrictionKind_RESTRICTION_KIND_BAN
 	)
 
 	var (
@@ -152,6 +162,8 @@ func costRows(p *product) []costRow {
 
 		users    = []string{"alice", "seller", "tina", "yvonne"}
 		favorite = &chatpb.NotificationSettings{Favorite: true}
+		hour     = durationpb.New(time.Hour)
+		slowMode = &fieldmaskpb.FieldMask{Paths: []string{"slow_mode"}}
 	)
 
 	return []costRow{
@@ -268,6 +280,15 @@ func costRows(p *product) []costRow {
 		{alice, "", &chatpb.ReportMessageRequest{RoomId: hall, Seq: 1, Reason: "rude"}, flat},
 		{alice, "", &chatpb.HideMessagesRequest{RoomId: hall, Seqs: []uint64{1}}, flat},
 		{bob, "", &chatpb.DeleteMessagesRequest{RoomId: hall, Seqs: []uint64{1}}, flat},
+
+		// Moderate.
+		{owner, "mute", &chatpb.RestrictRequest{RoomId: hall, User: "yvonne", Kind: mute, Duration: hour}, flat},
+		{owner, "lift", &chatpb.RestrictRequest{RoomId: hall, User: "yvonne", Kind: mute, Lift: true}, flat},
+		{owner, "ban", &chatpb.RestrictRequest{RoomId: spam, User: "tina", Kind: ban, Duration: hour}, flat},
+		{owner, "", &chatpb.ListRestrictionsRequest{RoomId: spam}, flat},
+		{owner, "mutes", &chatpb.ListRestrictionsRequest{RoomId: formatRoomID(p.news)}, flat},
+		{owner, "recent", &chatpb.DeleteMessagesRequest{RoomId: hall, User: "yvonne", MaxAge: hour}, upToRecentMessages},
+		{bob, "slow mode", &chatpb.UpdateRoomRequest{RoomId: hall, Rules: &chatpb.Rules{}, RulesMask: slowMode}, flat},
 
 		// Change rooms.
 		{alice, "", &chatpb.CreateRoomRequest{Name: "garden"}, flat},

@@ -123,17 +123,27 @@ func (s hostService) proposeForUser(ctx context.Context, operationID string, use
 func (s hostService) EnsureRoom(
 	ctx context.Context, r *adminpb.EnsureRoomRequest,
 ) (*adminpb.EnsureRoomResponse, error) {
+	mask, rules, maskErr := parseMask("rules_mask", r.RulesMask, r.Rules)
+	deleteAfterMS, lifetimeErr := parseTimeLimit("delete_after", r.DeleteAfter)
+	if err := cmp.Or(maskErr, lifetimeErr); err != nil {
+		return nil, err
+	}
+
 	command := &state.EnsureRoom{
 		Key:          r.Key,
 		DisplayName:  r.DisplayName,
 		Topic:        r.Topic,
 		AvatarUri:    r.AvatarUri,
 		Data:         r.Data,
-		Rules:        toStateRules(r.Rules),
+		Rules:        toStateRules(rules),
+		RulesMask:    mask,
 		RemoveOthers: r.RemoveOthers,
 		Unread:       r.Unread,
 		KeepVersions: r.KeepVersions,
 		Archived:     r.Archived,
+		MustExist:    r.MustExist,
+
+		DeleteAfterMs: deleteAfterMS,
 	}
 	if r.RemoveOthers && len(r.Members) > state.MaxNamedMembers { // "make several calls" would be bad advice
 		return nil, grpcerr.Invalid("members", "has %d users, at most %d are allowed; "+

@@ -160,7 +160,7 @@ func (s *Service) ensureEnabledAccount(ctx context.Context, user Identity, authe
 			a, err = s.ensureHostAccount(ctx, user, authenticated)
 		}
 		if a.Disabled {
-			err = chaterr.ErrAccountDisabled
+			err = a.DisabledError()
 		}
 	}
 	return a, err

@@ -77,6 +77,10 @@ func cleanRequest(req any) {
 		}
 	case *chatpb.ReportMessageRequest:
 		r.Reason = text.CleanText(r.Reason)
+	case *chatpb.RestrictRequest:
+		r.Reason = text.CleanText(r.Reason)
+	case *adminpb.RestrictRequest:
+		r.Reason = text.CleanText(r.Reason)
 	case *chatpb.CreateRoomRequest:
 		cleanLabels(&r.DisplayName, &r.Topic)
 	case *chatpb.UpdateRoomRequest:

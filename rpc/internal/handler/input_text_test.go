@@ -30,6 +30,7 @@ const (
 	inRoom        textRule = "needs the right to send, and passes the Authorizer"
 	inOwnPlace    textRule = "is in the user's profile or new room, and passes the Authorizer"
 	inReaction    textRule = "is one emoji, or on the message already"
+	inRestriction textRule = "needs the role of a moderator, and passes the Authorizer"
 	inFile        textRule = "appears only through the URI of an attachment or an avatar"
 	inNewAccount  textRule = "is in the profile of a new account, which only a node without an Authenticator creates"
 	notForPersons textRule = "is only for the application and bots"
@@ -58,6 +59,7 @@ var textRules = map[textRule][]string{
 		"UpdateAccountRequest display_name avatar_uri data",
 	},
 	inReaction:    {"ReactRequest key"},
+	inRestriction: {"RestrictRequest reason"},
 	inFile:        {"UploadFileRequest name media_type data"},
 	inNewAccount:  {"RegisterRequest name", "CreateGuestRequest display_name"},
 	notForPersons: {"SendRequest type choices", "AppendMessageRequest text choices"},
@@ -66,15 +68,18 @@ var textRules = map[textRule][]string{
 		"BatchGetFileURLsRequest uris",
 		"BatchGetPresencesRequest users",
 		"BlockAccountRequest user",
+		"DeleteMessagesRequest user",
 		"DownloadFileRequest uri",
 		"GetRoomRequest room_key",
 		"JoinRoomRequest name",
 		"ListAccountsRequest pattern",
 		"ListMembersRequest pattern mention_texts",
+		"ListRestrictionsRequest user",
 		"LoginRequest name",
 		"LogoutRequest session_id push_token",
 		"OpenDirectRoomRequest name",
 		"ReportMessageRequest sender",
+		"RestrictRequest user",
 		"SearchMessagesRequest words sender",
 		"SearchRoomsRequest pattern",
 		"SendRequest mentions",
@@ -195,7 +200,7 @@ func TestTexts_FollowRules(t *testing.T) {
 	rules := rulesByField()
 	for _, f := range findTextFields() {
 		rule := rules[f.name()]
-		isChecked := slices.Contains([]textRule{inMessage, inRoom, inOwnPlace, inReaction, notForPersons}, rule)
+		isChecked := slices.Contains([]textRule{inMessage, inRoom, inOwnPlace, inReaction, inRestriction, notForPersons}, rule)
 		if !isChecked || f.method.IsStreamingClient() { // Connect shares its code with Send
 			continue
 		}
@@ -204,7 +209,7 @@ func TestTexts_FollowRules(t *testing.T) {
 			h := newTestHost(t, zap.NewNop())
 			alice := h.newUser("alice")
 			eve := h.newUser("eve")
-			room := h.createLobby(alice, eve)
+			room := h.createLobby(alice, eve, h.newUser("bob"))
 			h.mustPropose(alice.Actor, &state.UpdateRoom{Room: room, Rules: &state.Rules{Update: state.RoleReader}})
 			h.sendMessage(eve, room, "hello")
 
@@ -229,7 +234,16 @@ func TestTexts_FollowRules(t *testing.T) {
 				setRole(state.RoleReader)
 				wantStatus(t, "a reader", write(), codes.PermissionDenied, "NOT_ALLOWED")
 				setRole(state.RoleMember)
+			case inRestriction:
+				wantStatus(t, "a member", write(), codes.PermissionDenied, "NOT_ALLOWED")
+				setRole(state.RoleModerator)
 			}
+
+			mute := &state.Restrict{Name: "eve", Kind: state.Mute}
+			h.mustPropose(state.Actor{}, &state.AdminRestrict{Restrict: mute})
+			wantStatus(t, "a muted user", write(), codes.PermissionDenied, "MUTED")
+			mute.Lift = true
+			h.mustPropose(state.Actor{}, &state.AdminRestrict{Restrict: mute})
 			wantStatus(t, "a member", write(), codes.OK, "")
 
 			if rule == inMessage {
@@ -250,6 +264,7 @@ func newHarmlessRequest(method protoreflect.MethodDescriptor, room string) proto
 		"AppendMessage": &chatpb.AppendMessageRequest{RoomId: room, Seq: 1, Finish: true},
 		"CreateRoom":    &chatpb.CreateRoomRequest{Name: "den"},
 		"React":         &chatpb.ReactRequest{RoomId: room, Seq: 1},
+		"Restrict":      &chatpb.RestrictRequest{RoomId: room, User: "bob", Kind: chatpb.RestrictionKind_RESTRICTION_KIND_MUTE},
 		"Send":          &chatpb.SendRequest{Target: roomTarget(room), Text: "hi", Attachments: files},
 		"SendSignal":    &chatpb.SendSignalRequest{Target: roomTarget(room), Name: "typing"},
 		"UpdateAccount": &chatpb.UpdateAccountRequest{},

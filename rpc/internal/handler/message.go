@@ -384,6 +384,13 @@ func (s messageService) readChangedMessage(ctx context.Context, room, seq uint64
 func (s messageService) DeleteMessages(
 	ctx context.Context, r *chatpb.DeleteMessagesRequest,
 ) (*chatpb.DeleteMessagesResponse, error) {
+	if namesSender(r) {
+		deleted, err := s.deleteRecent(ctx, r, func(b state.MessageBatch) proto.Message {
+			return &state.DeleteMessages{Room: b.Room, Seqs: b.Seqs}
+		})
+		return &chatpb.DeleteMessagesResponse{Deleted: deleted}, err
+	}
+
 	id, err := parseRoomID(r.RoomId)
 	if err != nil {
 		return nil, err

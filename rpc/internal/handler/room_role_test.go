@@ -48,6 +48,15 @@ var roomCalls = map[string]roomCall{
 	"SetRole, ban":      {state.RoleModerator, setRoleCall("member", chatpb.MemberRole_MEMBER_ROLE_BANNED)},
 	"SetRole, promote":  {state.RoleOwner, setRoleCall("member", chatpb.MemberRole_MEMBER_ROLE_MODERATOR)},
 	"SetRole, transfer": {state.RoleOwner, setRoleCall("member", chatpb.MemberRole_MEMBER_ROLE_OWNER)},
+	"Restrict": {state.RoleModerator, func(ctx context.Context, h *testHost, room string) error {
+		req := &chatpb.RestrictRequest{RoomId: room, User: "member", Kind: chatpb.RestrictionKind_RESTRICTION_KIND_MUTE}
+		_, err := chatpb.NewRoomServiceClient(h.conn).Restrict(ctx, req)
+		return err
+	}},
+	"ListRestrictions": {state.RoleModerator, func(ctx context.Context, h *testHost, room string) error {
+		_, err := chatpb.NewRoomServiceClient(h.conn).ListRestrictions(ctx, &chatpb.ListRestrictionsRequest{RoomId: room})
+		return err
+	}},
 	"JoinRoom": {state.RoleNone, func(ctx context.Context, h *testHost, room string) error {
 		_, err := chatpb.NewRoomServiceClient(h.conn).JoinRoom(ctx, &chatpb.JoinRoomRequest{Room: &chatpb.JoinRoomRequest_RoomId{RoomId: room}})
 		return err
@@ -171,8 +180,12 @@ func (c roomCall) wantRejection(name string, kind state.RoomKind, role state.Rol
 // wantThreadRejection is wantRejection for a thread in a room of this kind.
 func (c roomCall) wantThreadRejection(name string, kind state.RoomKind, role state.Role) (codes.Code, string) {
 	switch method, _, _ := strings.Cut(name, ","); method {
-	case "UpdateRoom", "DeleteRoom", "SetRole", "JoinRoom", "LeaveRoom", "ArchiveRoom", "PreviewChange":
+	case "UpdateRoom", "DeleteRoom", "SetRole", "JoinRoom", "LeaveRoom", "ArchiveRoom", "PreviewChange", "Restrict":
 		return codes.NotFound, "NO_SUCH_ROOM"
+	case "ListRestrictions":
+		if role >= c.lowest {
+			return codes.NotFound, "NO_SUCH_ROOM"
+		}
 	}
 	c.lowest = max(c.lowest, state.RoleReader)
 	return c.wantRejection(name, kind, role)

@@ -12,13 +12,14 @@ import (
 	"io"
 )
 
-// These are the functions newMessageWriter, listMessages, Client.bindLogin and
-// withStopCheck of package client.
+// These are the functions newMessageWriter, listMessages, Client.bindLogin,
+// withStopCheck and changedFields of package client.
 var (
 	NewMessageWriter any
 	ListMessages     any
 	BindLogin        any
 	WithStopCheck    any
+	ChangedFields    any
 )
 
 // NewAdminClient is the function newClient of package admin.

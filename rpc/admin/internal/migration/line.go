@@ -36,6 +36,11 @@ type Line struct {
 	MessageFields
 	MemberFields
 
+	// Mute and Ban belong to users and members. Each is a
+	// raftchat.v1.Restriction.
+	Mute json.RawMessage `json:"mute,omitempty"`
+	Ban  json.RawMessage `json:"ban,omitempty"`
+
 	// Data belongs to users, rooms and messages.
 	Data string `json:"data,omitempty"`
 }
@@ -90,6 +95,8 @@ type RoomFields struct {
 	ArchivedForAll bool `json:"archived_for_all,omitempty"`
 	KeepsVersions  bool `json:"keeps_versions,omitempty"`
 	LegalHold      bool `json:"legal_hold,omitempty"`
+
+	DeleteAfter string `json:"delete_after,omitempty"` // such as "90s" or "24h"
 }
 
 // MessageFields are the fields of a message.

@@ -11,7 +11,7 @@ import { file_raftchat_v1_account } from "./account_pb.ts";
 import type { Message as Message$1, Receipt, Report, SendRequest, Target, UserReactions } from "./message_pb.ts";
 import { file_raftchat_v1_message } from "./message_pb.ts";
 import { file_raftchat_v1_method } from "./method_pb.ts";
-import type { Member, NotificationSettings, Room } from "./room_pb.ts";
+import type { Member, NotificationSettings, Restriction, Room } from "./room_pb.ts";
 import { file_raftchat_v1_room } from "./room_pb.ts";
 import type { Message } from "@bufbuild/protobuf";
 
@@ -19,7 +19,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file raftchat/v1/event.proto.
  */
 export const file_raftchat_v1_event: GenFile = /*@__PURE__*/
-  fileDesc("ChdyYWZ0Y2hhdC92MS9ldmVudC5wcm90bxILcmFmdGNoYXQudjEiOQoOQ29ubmVjdFJlcXVlc3QSJwoFc2VuZHMYASADKAsyGC5yYWZ0Y2hhdC52MS5TZW5kUmVxdWVzdCJjCg9Db25uZWN0UmVzcG9uc2USKgoIb3V0Y29tZXMYASADKAsyGC5yYWZ0Y2hhdC52MS5TZW5kT3V0Y29tZRINCgVpbmRleBgCIAEoBBIVCg1tYXhfaW5fZmxpZ2h0GAMgASgNInoKC1NlbmRPdXRjb21lEg4KBm51bWJlchgBIAEoBBInCgdyZWNlaXB0GAIgASgLMhQucmFmdGNoYXQudjEuUmVjZWlwdEgAEicKB2ZhaWx1cmUYAyABKAsyFC5yYWZ0Y2hhdC52MS5GYWlsdXJlSABCCQoHb3V0Y29tZSL2AQoHRmFpbHVyZRIMCgRjb2RlGAEgASgFEg4KBnJlYXNvbhgCIAEoCRIPCgdtZXNzYWdlGAMgASgJEi4KC3JldHJ5X2RlbGF5GAQgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEjQKCG1ldGFkYXRhGAUgAygLMiIucmFmdGNoYXQudjEuRmFpbHVyZS5NZXRhZGF0YUVudHJ5EiUKB2RldGFpbHMYBiADKAsyFC5nb29nbGUucHJvdG9idWYuQW55Gi8KDU1ldGFkYXRhRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASJeChBTdWJzY3JpYmVSZXF1ZXN0Eg4KBmN1cnNvchgBIAEoCRIWCg5wcmVzZW5jZV91c2VycxgDIAMoCRIMCgRhd2F5GAQgASgIEhQKDHJvb21fc2lnbmFscxgFIAEoCCKwAQoRU3Vic2NyaWJlUmVzcG9uc2USIgoGZXZlbnRzGAEgAygLMhIucmFmdGNoYXQudjEuRXZlbnQSDgoGY3Vyc29yGAIgASgJEi8KC3NlcnZlcl90aW1lGAQgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIkCgdzaWduYWxzGAUgAygLMhMucmFmdGNoYXQudjEuU2lnbmFsEhAKCGVsZWN0aW5nGAYgASgIIpsBCgZTaWduYWwSKQoIcHJlc2VuY2UYASABKAsyFS5yYWZ0Y2hhdC52MS5QcmVzZW5jZUgAEi4KC3VzZXJfc2lnbmFsGAIgASgLMhcucmFmdGNoYXQudjEuVXNlclNpZ25hbEgAEi4KC3JlYWRfbWFya2VyGAMgASgLMhcucmFmdGNoYXQudjEuUmVhZE1hcmtlckgAQgYKBGtpbmQiRwoKVXNlclNpZ25hbBIPCgdyb29tX2lkGAEgASgJEgwKBHVzZXIYAiABKAkSDAoEbmFtZRgDIAEoCRIMCgRkYXRhGAQgASgMIjgKClJlYWRNYXJrZXISDwoHcm9vbV9pZBgBIAEoCRIMCgR1c2VyGAIgASgJEgsKA3NlcRgDIAEoBCJUChFTZW5kU2lnbmFsUmVxdWVzdBIjCgZ0YXJnZXQYASABKAsyEy5yYWZ0Y2hhdC52MS5UYXJnZXQSDAoEbmFtZRgCIAEoCRIMCgRkYXRhGAMgASgMIhQKElNlbmRTaWduYWxSZXNwb25zZSLkBwoFRXZlbnQSDgoGY3Vyc29yGAEgASgJEigKBHRpbWUYAiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEicKB21lc3NhZ2UYAyABKAsyFC5yYWZ0Y2hhdC52MS5NZXNzYWdlSAASMAoMbWFya2VyX21vdmVkGAYgASgLMhgucmFmdGNoYXQudjEuTWFya2VyTW92ZWRIABI2Cg9tZXNzYWdlc19oaWRkZW4YByABKAsyGy5yYWZ0Y2hhdC52MS5NZXNzYWdlc0hpZGRlbkgAEjYKD21lc3NhZ2VfY2hhbmdlZBgIIAEoCzIbLnJhZnRjaGF0LnYxLk1lc3NhZ2VDaGFuZ2VkSAASMAoMcm9vbV9jaGFuZ2VkGAogASgLMhgucmFmdGNoYXQudjEuUm9vbUNoYW5nZWRIABI0Cg5tZW1iZXJfY2hhbmdlZBgLIAEoCzIaLnJhZnRjaGF0LnYxLk1lbWJlckNoYW5nZWRIABI4ChBzZXR0aW5nc19jaGFuZ2VkGAwgASgLMhwucmFmdGNoYXQudjEuU2V0dGluZ3NDaGFuZ2VkSAASLwoPYWNjb3VudF9jaGFuZ2VkGA0gASgLMhQucmFmdGNoYXQudjEuQWNjb3VudEgAEjQKDmJsb2Nrc19jaGFuZ2VkGA4gASgLMhoucmFmdGNoYXQudjEuQmxvY2tzQ2hhbmdlZEgAEjYKD2FyY2hpdmVfY2hhbmdlZBgPIAEoCzIbLnJhZnRjaGF0LnYxLkFyY2hpdmVDaGFuZ2VkSAASOAoQbWVzc2FnZV9hcHBlbmRlZBgQIAEoCzIcLnJhZnRjaGF0LnYxLk1lc3NhZ2VBcHBlbmRlZEgAEjIKDXNhdmVkX2NoYW5nZWQYEyABKAsyGS5yYWZ0Y2hhdC52MS5TYXZlZENoYW5nZWRIABIvChBtZXNzYWdlX3JlcG9ydGVkGB4gASgLMhMucmFmdGNoYXQudjEuUmVwb3J0SAASLwoPYWNjb3VudF9kZWxldGVkGB8gASgLMhQucmFmdGNoYXQudjEuQWNjb3VudEgAEjQKDmV2ZW50c19za2lwcGVkGCAgASgLMhoucmFmdGNoYXQudjEuRXZlbnRzU2tpcHBlZEgAEiwKDnF1b3RlZF9tZXNzYWdlGBEgASgLMhQucmFmdGNoYXQudjEuTWVzc2FnZRIqCgx0aHJlYWRfcmVwbHkYEiABKAsyFC5yYWZ0Y2hhdC52MS5NZXNzYWdlEh8KBHJvb20YISABKAsyES5yYWZ0Y2hhdC52MS5Sb29tEgwKBHVzZXIYIiABKAlCBgoEa2luZCJrCg5NZXNzYWdlQ2hhbmdlZBIlCgdtZXNzYWdlGAEgASgLMhQucmFmdGNoYXQudjEuTWVzc2FnZRIyCg51c2VyX3JlYWN0aW9ucxgCIAEoCzIaLnJhZnRjaGF0LnYxLlVzZXJSZWFjdGlvbnMiTQoPTWVzc2FnZUFwcGVuZGVkEg8KB3Jvb21faWQYASABKAkSCwoDc2VxGAIgASgEEg4KBm9mZnNldBgDIAEoDRIMCgR0ZXh0GAQgASgJIkAKC1Jvb21DaGFuZ2VkEh8KBHJvb20YASABKAsyES5yYWZ0Y2hhdC52MS5Sb29tEhAKCGltcG9ydGVkGAIgASgIIkUKDU1lbWJlckNoYW5nZWQSDwoHcm9vbV9pZBgBIAEoCRIjCgZtZW1iZXIYAiABKAsyEy5yYWZ0Y2hhdC52MS5NZW1iZXIiMwoOQXJjaGl2ZUNoYW5nZWQSDwoHcm9vbV9pZBgBIAEoCRIQCghhcmNoaXZlZBgCIAEoCCJkCg9TZXR0aW5nc0NoYW5nZWQSDwoHcm9vbV9pZBgBIAEoCRJAChVub3RpZmljYXRpb25fc2V0dGluZ3MYAiABKAsyIS5yYWZ0Y2hhdC52MS5Ob3RpZmljYXRpb25TZXR0aW5ncyIPCg1CbG9ja3NDaGFuZ2VkIg4KDFNhdmVkQ2hhbmdlZCIPCg1FdmVudHNTa2lwcGVkIisKC01hcmtlck1vdmVkEg8KB3Jvb21faWQYASABKAkSCwoDc2VxGAIgASgEIi8KDk1lc3NhZ2VzSGlkZGVuEg8KB3Jvb21faWQYASABKAkSDAoEc2VxcxgCIAMoBDKKAgoMRXZlbnRTZXJ2aWNlElMKCVN1YnNjcmliZRIdLnJhZnRjaGF0LnYxLlN1YnNjcmliZVJlcXVlc3QaHi5yYWZ0Y2hhdC52MS5TdWJzY3JpYmVSZXNwb25zZSIFiOH9BgIwARJPCgdDb25uZWN0EhsucmFmdGNoYXQudjEuQ29ubmVjdFJlcXVlc3QaHC5yYWZ0Y2hhdC52MS5Db25uZWN0UmVzcG9uc2UiBYjh/QYEKAEwARJUCgpTZW5kU2lnbmFsEh4ucmFmdGNoYXQudjEuU2VuZFNpZ25hbFJlcXVlc3QaHy5yYWZ0Y2hhdC52MS5TZW5kU2lnbmFsUmVzcG9uc2UiBYjh/QYFQiRaImV4YW1wbGUuY29tL2NoYXQvcnBjL2NoYXRwYjtjaGF0cGJiBnByb3RvMw", [file_google_protobuf_any, file_google_protobuf_duration, file_google_protobuf_timestamp, file_raftchat_v1_account, file_raftchat_v1_message, file_raftchat_v1_method, file_raftchat_v1_room]);
+  fileDesc("ChdyYWZ0Y2hhdC92MS9ldmVudC5wcm90bxILcmFmdGNoYXQudjEiOQoOQ29ubmVjdFJlcXVlc3QSJwoFc2VuZHMYASADKAsyGC5yYWZ0Y2hhdC52MS5TZW5kUmVxdWVzdCJjCg9Db25uZWN0UmVzcG9uc2USKgoIb3V0Y29tZXMYASADKAsyGC5yYWZ0Y2hhdC52MS5TZW5kT3V0Y29tZRINCgVpbmRleBgCIAEoBBIVCg1tYXhfaW5fZmxpZ2h0GAMgASgNInoKC1NlbmRPdXRjb21lEg4KBm51bWJlchgBIAEoBBInCgdyZWNlaXB0GAIgASgLMhQucmFmdGNoYXQudjEuUmVjZWlwdEgAEicKB2ZhaWx1cmUYAyABKAsyFC5yYWZ0Y2hhdC52MS5GYWlsdXJlSABCCQoHb3V0Y29tZSL2AQoHRmFpbHVyZRIMCgRjb2RlGAEgASgFEg4KBnJlYXNvbhgCIAEoCRIPCgdtZXNzYWdlGAMgASgJEi4KC3JldHJ5X2RlbGF5GAQgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEjQKCG1ldGFkYXRhGAUgAygLMiIucmFmdGNoYXQudjEuRmFpbHVyZS5NZXRhZGF0YUVudHJ5EiUKB2RldGFpbHMYBiADKAsyFC5nb29nbGUucHJvdG9idWYuQW55Gi8KDU1ldGFkYXRhRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASJeChBTdWJzY3JpYmVSZXF1ZXN0Eg4KBmN1cnNvchgBIAEoCRIWCg5wcmVzZW5jZV91c2VycxgDIAMoCRIMCgRhd2F5GAQgASgIEhQKDHJvb21fc2lnbmFscxgFIAEoCCKwAQoRU3Vic2NyaWJlUmVzcG9uc2USIgoGZXZlbnRzGAEgAygLMhIucmFmdGNoYXQudjEuRXZlbnQSDgoGY3Vyc29yGAIgASgJEi8KC3NlcnZlcl90aW1lGAQgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIkCgdzaWduYWxzGAUgAygLMhMucmFmdGNoYXQudjEuU2lnbmFsEhAKCGVsZWN0aW5nGAYgASgIIpsBCgZTaWduYWwSKQoIcHJlc2VuY2UYASABKAsyFS5yYWZ0Y2hhdC52MS5QcmVzZW5jZUgAEi4KC3VzZXJfc2lnbmFsGAIgASgLMhcucmFmdGNoYXQudjEuVXNlclNpZ25hbEgAEi4KC3JlYWRfbWFya2VyGAMgASgLMhcucmFmdGNoYXQudjEuUmVhZE1hcmtlckgAQgYKBGtpbmQiRwoKVXNlclNpZ25hbBIPCgdyb29tX2lkGAEgASgJEgwKBHVzZXIYAiABKAkSDAoEbmFtZRgDIAEoCRIMCgRkYXRhGAQgASgMIjgKClJlYWRNYXJrZXISDwoHcm9vbV9pZBgBIAEoCRIMCgR1c2VyGAIgASgJEgsKA3NlcRgDIAEoBCJUChFTZW5kU2lnbmFsUmVxdWVzdBIjCgZ0YXJnZXQYASABKAsyEy5yYWZ0Y2hhdC52MS5UYXJnZXQSDAoEbmFtZRgCIAEoCRIMCgRkYXRhGAMgASgMIhQKElNlbmRTaWduYWxSZXNwb25zZSKkCAoFRXZlbnQSDgoGY3Vyc29yGAEgASgJEigKBHRpbWUYAiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEicKB21lc3NhZ2UYAyABKAsyFC5yYWZ0Y2hhdC52MS5NZXNzYWdlSAASMAoMbWFya2VyX21vdmVkGAYgASgLMhgucmFmdGNoYXQudjEuTWFya2VyTW92ZWRIABI2Cg9tZXNzYWdlc19oaWRkZW4YByABKAsyGy5yYWZ0Y2hhdC52MS5NZXNzYWdlc0hpZGRlbkgAEjYKD21lc3NhZ2VfY2hhbmdlZBgIIAEoCzIbLnJhZnRjaGF0LnYxLk1lc3NhZ2VDaGFuZ2VkSAASMAoMcm9vbV9jaGFuZ2VkGAogASgLMhgucmFmdGNoYXQudjEuUm9vbUNoYW5nZWRIABI0Cg5tZW1iZXJfY2hhbmdlZBgLIAEoCzIaLnJhZnRjaGF0LnYxLk1lbWJlckNoYW5nZWRIABI4ChBzZXR0aW5nc19jaGFuZ2VkGAwgASgLMhwucmFmdGNoYXQudjEuU2V0dGluZ3NDaGFuZ2VkSAASLwoPYWNjb3VudF9jaGFuZ2VkGA0gASgLMhQucmFmdGNoYXQudjEuQWNjb3VudEgAEjQKDmJsb2Nrc19jaGFuZ2VkGA4gASgLMhoucmFmdGNoYXQudjEuQmxvY2tzQ2hhbmdlZEgAEjYKD2FyY2hpdmVfY2hhbmdlZBgPIAEoCzIbLnJhZnRjaGF0LnYxLkFyY2hpdmVDaGFuZ2VkSAASOAoQbWVzc2FnZV9hcHBlbmRlZBgQIAEoCzIcLnJhZnRjaGF0LnYxLk1lc3NhZ2VBcHBlbmRlZEgAEjIKDXNhdmVkX2NoYW5nZWQYEyABKAsyGS5yYWZ0Y2hhdC52MS5TYXZlZENoYW5nZWRIABI+ChNyZXN0cmljdGlvbl9jaGFuZ2VkGEYgASgLMh8ucmFmdGNoYXQudjEuUmVzdHJpY3Rpb25DaGFuZ2VkSAASLwoQbWVzc2FnZV9yZXBvcnRlZBgeIAEoCzITLnJhZnRjaGF0LnYxLlJlcG9ydEgAEi8KD2FjY291bnRfZGVsZXRlZBgfIAEoCzIULnJhZnRjaGF0LnYxLkFjY291bnRIABI0Cg5ldmVudHNfc2tpcHBlZBggIAEoCzIaLnJhZnRjaGF0LnYxLkV2ZW50c1NraXBwZWRIABIsCg5xdW90ZWRfbWVzc2FnZRgRIAEoCzIULnJhZnRjaGF0LnYxLk1lc3NhZ2USKgoMdGhyZWFkX3JlcGx5GBIgASgLMhQucmFmdGNoYXQudjEuTWVzc2FnZRIfCgRyb29tGCEgASgLMhEucmFmdGNoYXQudjEuUm9vbRIMCgR1c2VyGCIgASgJQgYKBGtpbmQiawoOTWVzc2FnZUNoYW5nZWQSJQoHbWVzc2FnZRgBIAEoCzIULnJhZnRjaGF0LnYxLk1lc3NhZ2USMgoOdXNlcl9yZWFjdGlvbnMYAiABKAsyGi5yYWZ0Y2hhdC52MS5Vc2VyUmVhY3Rpb25zIk0KD01lc3NhZ2VBcHBlbmRlZBIPCgdyb29tX2lkGAEgASgJEgsKA3NlcRgCIAEoBBIOCgZvZmZzZXQYAyABKA0SDAoEdGV4dBgEIAEoCSJACgtSb29tQ2hhbmdlZBIfCgRyb29tGAEgASgLMhEucmFmdGNoYXQudjEuUm9vbRIQCghpbXBvcnRlZBgCIAEoCCJFCg1NZW1iZXJDaGFuZ2VkEg8KB3Jvb21faWQYASABKAkSIwoGbWVtYmVyGAIgASgLMhMucmFmdGNoYXQudjEuTWVtYmVyIjMKDkFyY2hpdmVDaGFuZ2VkEg8KB3Jvb21faWQYASABKAkSEAoIYXJjaGl2ZWQYAiABKAgiZAoPU2V0dGluZ3NDaGFuZ2VkEg8KB3Jvb21faWQYASABKAkSQAoVbm90aWZpY2F0aW9uX3NldHRpbmdzGAIgASgLMiEucmFmdGNoYXQudjEuTm90aWZpY2F0aW9uU2V0dGluZ3MiVAoSUmVzdHJpY3Rpb25DaGFuZ2VkEg8KB3Jvb21faWQYASABKAkSLQoLcmVzdHJpY3Rpb24YAiABKAsyGC5yYWZ0Y2hhdC52MS5SZXN0cmljdGlvbiIPCg1CbG9ja3NDaGFuZ2VkIg4KDFNhdmVkQ2hhbmdlZCIPCg1FdmVudHNTa2lwcGVkIisKC01hcmtlck1vdmVkEg8KB3Jvb21faWQYASABKAkSCwoDc2VxGAIgASgEIi8KDk1lc3NhZ2VzSGlkZGVuEg8KB3Jvb21faWQYASABKAkSDAoEc2VxcxgCIAMoBDKKAgoMRXZlbnRTZXJ2aWNlElMKCVN1YnNjcmliZRIdLnJhZnRjaGF0LnYxLlN1YnNjcmliZVJlcXVlc3QaHi5yYWZ0Y2hhdC52MS5TdWJzY3JpYmVSZXNwb25zZSIFiOH9BgIwARJPCgdDb25uZWN0EhsucmFmdGNoYXQudjEuQ29ubmVjdFJlcXVlc3QaHC5yYWZ0Y2hhdC52MS5Db25uZWN0UmVzcG9uc2UiBYjh/QYEKAEwARJUCgpTZW5kU2lnbmFsEh4ucmFmdGNoYXQudjEuU2VuZFNpZ25hbFJlcXVlc3QaHy5yYWZ0Y2hhdC52MS5TZW5kU2lnbmFsUmVzcG9uc2UiBYjh/QYFQiRaImV4YW1wbGUuY29tL2NoYXQvcnBjL2NoYXRwYjtjaGF0cGJiBnByb3RvMw", [file_google_protobuf_any, file_google_protobuf_duration, file_google_protobuf_timestamp, file_raftchat_v1_account, file_raftchat_v1_message, file_raftchat_v1_method, file_raftchat_v1_room]);
 
 /**
  * ConnectRequest is a frame of the client.
@@ -559,7 +559,8 @@ export type Event = Message<"raftchat.v1.Event"> & {
     case: "settingsChanged";
   } | {
     /**
-     * The profile or the privacy settings of the caller have changed.
+     * The profile, the privacy settings or the restriction of the caller have
+     * changed.
      *
      * @generated from field: raftchat.v1.Account account_changed = 13;
      */
@@ -602,6 +603,15 @@ export type Event = Message<"raftchat.v1.Event"> & {
      */
     value: SavedChanged;
     case: "savedChanged";
+  } | {
+    /**
+     * The caller was muted or banned in a room, or such a restriction has
+     * changed or ended. For one that applies everywhere, see account_changed.
+     *
+     * @generated from field: raftchat.v1.RestrictionChanged restriction_changed = 70;
+     */
+    value: RestrictionChanged;
+    case: "restrictionChanged";
   } | {
     /**
      * Only for sinks of the application: a user has reported a message.
@@ -659,7 +669,7 @@ export type Event = Message<"raftchat.v1.Event"> & {
 
   /**
    * Only for sinks: the user to whom marker_moved, messages_hidden,
-   * settings_changed or blocks_changed belongs.
+   * settings_changed, blocks_changed or restriction_changed belongs.
    *
    * @generated from field: string user = 34;
    */
@@ -775,7 +785,8 @@ export type RoomChanged = Message<"raftchat.v1.RoomChanged"> & {
   /**
    * The current state of the room, without the fields that belong to the
    * caller: peer, read_seq, unread, unread_mentions, role, inviter,
-   * last_message, notification_settings and archived. Keep their stored values.
+   * last_message, notification_settings, archived and restriction. Keep their
+   * stored values.
    *
    * @generated from field: raftchat.v1.Room room = 1;
    */
@@ -878,6 +889,35 @@ export const SettingsChangedSchema: GenMessage<SettingsChanged> = /*@__PURE__*/
   messageDesc(file_raftchat_v1_event, 17);
 
 /**
+ * RestrictionChanged reports a new Room.restriction.
+ *
+ * @generated from message raftchat.v1.RestrictionChanged
+ */
+export type RestrictionChanged = Message<"raftchat.v1.RestrictionChanged"> & {
+  /**
+   * It is never a thread, but the restriction also applies to the room's
+   * threads.
+   *
+   * @generated from field: string room_id = 1;
+   */
+  roomId: string;
+
+  /**
+   * The current state. Not set if the user has no restriction in the room.
+   *
+   * @generated from field: raftchat.v1.Restriction restriction = 2;
+   */
+  restriction?: Restriction | undefined;
+};
+
+/**
+ * Describes the message raftchat.v1.RestrictionChanged.
+ * Use `create(RestrictionChangedSchema)` to create a new message.
+ */
+export const RestrictionChangedSchema: GenMessage<RestrictionChanged> = /*@__PURE__*/
+  messageDesc(file_raftchat_v1_event, 18);
+
+/**
  * BlocksChanged reports that the caller has begun or ended a block.
  *
  * @generated from message raftchat.v1.BlocksChanged
@@ -890,7 +930,7 @@ export type BlocksChanged = Message<"raftchat.v1.BlocksChanged"> & {
  * Use `create(BlocksChangedSchema)` to create a new message.
  */
 export const BlocksChangedSchema: GenMessage<BlocksChanged> = /*@__PURE__*/
-  messageDesc(file_raftchat_v1_event, 18);
+  messageDesc(file_raftchat_v1_event, 19);
 
 /**
  * SavedChanged reports that the caller has changed the saved messages.
@@ -905,7 +945,7 @@ export type SavedChanged = Message<"raftchat.v1.SavedChanged"> & {
  * Use `create(SavedChangedSchema)` to create a new message.
  */
 export const SavedChangedSchema: GenMessage<SavedChanged> = /*@__PURE__*/
-  messageDesc(file_raftchat_v1_event, 19);
+  messageDesc(file_raftchat_v1_event, 20);
 
 /**
  * EventsSkipped reports that a sink has missed changes.
@@ -920,7 +960,7 @@ export type EventsSkipped = Message<"raftchat.v1.EventsSkipped"> & {
  * Use `create(EventsSkippedSchema)` to create a new message.
  */
 export const EventsSkippedSchema: GenMessage<EventsSkipped> = /*@__PURE__*/
-  messageDesc(file_raftchat_v1_event, 20);
+  messageDesc(file_raftchat_v1_event, 21);
 
 /**
  * MarkerMoved reports that the caller has read a room up to seq.
@@ -944,7 +984,7 @@ export type MarkerMoved = Message<"raftchat.v1.MarkerMoved"> & {
  * Use `create(MarkerMovedSchema)` to create a new message.
  */
 export const MarkerMovedSchema: GenMessage<MarkerMoved> = /*@__PURE__*/
-  messageDesc(file_raftchat_v1_event, 21);
+  messageDesc(file_raftchat_v1_event, 22);
 
 /**
  * MessagesHidden reports that the caller has hidden messages.
@@ -970,7 +1010,7 @@ export type MessagesHidden = Message<"raftchat.v1.MessagesHidden"> & {
  * Use `create(MessagesHiddenSchema)` to create a new message.
  */
 export const MessagesHiddenSchema: GenMessage<MessagesHidden> = /*@__PURE__*/
-  messageDesc(file_raftchat_v1_event, 22);
+  messageDesc(file_raftchat_v1_event, 23);
 
 /**
  * EventService has the long-lived streams of a client: one for events, and one

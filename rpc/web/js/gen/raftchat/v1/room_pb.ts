@@ -15,7 +15,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file raftchat/v1/room.proto.
  */
 export const file_raftchat_v1_room: GenFile = /*@__PURE__*/
-  fileDesc("ChZyYWZ0Y2hhdC92MS9yb29tLnByb3RvEgtyYWZ0Y2hhdC52MSKNBgoEUm9vbRIKCgJpZBgBIAEoCRIjCgRraW5kGAIgASgOMhUucmFmdGNoYXQudjEuUm9vbUtpbmQSDAoEbmFtZRgDIAEoCRIMCgRwZWVyGAQgASgJEi8KC2NyZWF0ZV90aW1lGAUgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIPCgdtZW1iZXJzGAYgASgEEhAKCGxhc3Rfc2VxGAcgASgEEhAKCHJlYWRfc2VxGAggASgEEg4KBnVucmVhZBgJIAEoBBINCgV0b3BpYxgKIAEoCRISCgphdmF0YXJfdXJpGAsgASgJEgwKBGRhdGEYDCABKAkSIQoFcnVsZXMYDiABKAsyEi5yYWZ0Y2hhdC52MS5SdWxlcxIRCglmaXJzdF9zZXEYDyABKAQSLwoLZGVsZXRlX3RpbWUYESABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEiUKBHJvbGUYEiABKA4yFy5yYWZ0Y2hhdC52MS5NZW1iZXJSb2xlEhcKD3VucmVhZF9tZW50aW9ucxgTIAEoBBIUCgxkaXNwbGF5X25hbWUYFSABKAkSKgoMbGFzdF9tZXNzYWdlGBYgASgLMhQucmFmdGNoYXQudjEuTWVzc2FnZRIPCgdpbnZpdGVyGBcgASgJEisKC3RocmVhZF9yb290GBAgASgLMhYucmFmdGNoYXQudjEuTWVzc2FnZUlkEkAKFW5vdGlmaWNhdGlvbl9zZXR0aW5ncxgUIAEoCzIhLnJhZnRjaGF0LnYxLk5vdGlmaWNhdGlvblNldHRpbmdzEgsKA2tleRgtIAEoCRIQCghhcmNoaXZlZBgyIAEoCBIVCg1vdGhlcl9tZW1iZXJzGDMgAygJEhgKEGF2YXRhcl9mcm9tX2hvc3QYNCABKAgSFgoOaGlkZXNfYXVkaWVuY2UYNSABKAgSFgoOa2VlcHNfdmVyc2lvbnMYNyABKAgSEgoKbGVnYWxfaG9sZBg4IAEoCBIUCgxoYXNfdmVyc2lvbnMYPCABKAgioQEKFE5vdGlmaWNhdGlvblNldHRpbmdzEi0KBWxldmVsGAEgASgOMh4ucmFmdGNoYXQudjEuTm90aWZpY2F0aW9uTGV2ZWwSMQoNbXV0ZV9lbmRfdGltZRgCIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASFQoNbWFya2VkX3VucmVhZBgDIAEoCBIQCghmYXZvcml0ZRgEIAEoCCK6AwoFUnVsZXMSJQoEc2VuZBgBIAEoDjIXLnJhZnRjaGF0LnYxLk1lbWJlclJvbGUSJwoGaW52aXRlGAIgASgOMhcucmFmdGNoYXQudjEuTWVtYmVyUm9sZRInCgZ1cGRhdGUYAyABKA4yFy5yYWZ0Y2hhdC52MS5NZW1iZXJSb2xlEiYKBXJlYWN0GAQgASgOMhcucmFmdGNoYXQudjEuTWVtYmVyUm9sZRIxChBtZW50aW9uX2V2ZXJ5b25lGAUgASgOMhcucmFmdGNoYXQudjEuTWVtYmVyUm9sZRIkCgNwaW4YBiABKA4yFy5yYWZ0Y2hhdC52MS5NZW1iZXJSb2xlEiwKCXNsb3dfbW9kZRgHIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIUCgxoaWRlX2hpc3RvcnkYCCABKAgSLAoJcmV0ZW50aW9uGAkgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEi0KDHRocmVhZF9yZXBseRgKIAEoDjIXLnJhZnRjaGF0LnYxLk1lbWJlclJvbGUSFgoOZ3Vlc3RzX2FsbG93ZWQYCyABKAgivQEKC0V4cGVjdGF0aW9uEiUKBHJvbGUYASABKA4yFy5yYWZ0Y2hhdC52MS5NZW1iZXJSb2xlEhsKDmtlZXBzX3ZlcnNpb25zGAIgASgISACIAQESFwoKbGVnYWxfaG9sZBgDIAEoCEgBiAEBEi8KDGNvbnNlcXVlbmNlcxgEIAEoCzIZLnJhZnRjaGF0LnYxLkNvbnNlcXVlbmNlc0IRCg9fa2VlcHNfdmVyc2lvbnNCDQoLX2xlZ2FsX2hvbGQiqwEKDENvbnNlcXVlbmNlcxIUCgxkZWxldGVzX3Jvb20YASABKAgSFgoOZGVsZXRlc19yZWNvcmQYAiABKAgSFgoJbmV3X293bmVyGAMgASgJSACIAQESGQoRZW5kZWRfaW52aXRhdGlvbnMYBCABKA0SLAoJcmV0ZW50aW9uGAUgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uQgwKCl9uZXdfb3duZXIi9AEKFFByZXZpZXdDaGFuZ2VSZXF1ZXN0EjMKCmxlYXZlX3Jvb20YASABKAsyHS5yYWZ0Y2hhdC52MS5MZWF2ZVJvb21SZXF1ZXN0SAASLwoIc2V0X3JvbGUYAiABKAsyGy5yYWZ0Y2hhdC52MS5TZXRSb2xlUmVxdWVzdEgAEjUKC3VwZGF0ZV9yb29tGAMgASgLMh4ucmFmdGNoYXQudjEuVXBkYXRlUm9vbVJlcXVlc3RIABI1CgtkZWxldGVfcm9vbRgEIAEoCzIeLnJhZnRjaGF0LnYxLkRlbGV0ZVJvb21SZXF1ZXN0SABCCAoGY2hhbmdlIloKFVByZXZpZXdDaGFuZ2VSZXNwb25zZRIqCghleHBlY3RlZBgBIAEoCzIYLnJhZnRjaGF0LnYxLkV4cGVjdGF0aW9uEhUKDWludml0ZWRfdXNlcnMYAiADKAkiOwoVT3BlbkRpcmVjdFJvb21SZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIMCgRuYW1lGAIgASgJIjkKFk9wZW5EaXJlY3RSb29tUmVzcG9uc2USHwoEcm9vbRgBIAEoCzIRLnJhZnRjaGF0LnYxLlJvb20ixgEKEUNyZWF0ZVJvb21SZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIMCgRuYW1lGAIgASgJEiMKBGtpbmQYAyABKA4yFS5yYWZ0Y2hhdC52MS5Sb29tS2luZBINCgV0b3BpYxgEIAEoCRISCgphdmF0YXJfdXJpGAUgASgJEgwKBGRhdGEYBiABKAkSIQoFcnVsZXMYByABKAsyEi5yYWZ0Y2hhdC52MS5SdWxlcxIUCgxkaXNwbGF5X25hbWUYCCABKAkiNQoSQ3JlYXRlUm9vbVJlc3BvbnNlEh8KBHJvb20YASABKAsyES5yYWZ0Y2hhdC52MS5Sb29tIjMKDkdldFJvb21SZXF1ZXN0Eg8KB3Jvb21faWQYASABKAkSEAoIcm9vbV9rZXkYLSABKAkiMgoPR2V0Um9vbVJlc3BvbnNlEh8KBHJvb20YASABKAsyES5yYWZ0Y2hhdC52MS5Sb29tIuMCChFVcGRhdGVSb29tUmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSDwoHcm9vbV9pZBgCIAEoCRIRCgRuYW1lGAMgASgJSACIAQESEgoFdG9waWMYBCABKAlIAYgBARIXCgphdmF0YXJfdXJpGAUgASgJSAKIAQESEQoEZGF0YRgGIAEoCUgDiAEBEiEKBXJ1bGVzGAcgASgLMhIucmFmdGNoYXQudjEuUnVsZXMSGQoMZGlzcGxheV9uYW1lGAggASgJSASIAQESLgoKcnVsZXNfbWFzaxgJIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5GaWVsZE1hc2sSKgoIZXhwZWN0ZWQYPCABKAsyGC5yYWZ0Y2hhdC52MS5FeHBlY3RhdGlvbkIHCgVfbmFtZUIICgZfdG9waWNCDQoLX2F2YXRhcl91cmlCBwoFX2RhdGFCDwoNX2Rpc3BsYXlfbmFtZSI1ChJVcGRhdGVSb29tUmVzcG9uc2USHwoEcm9vbRgBIAEoCzIRLnJhZnRjaGF0LnYxLlJvb20iqQEKDlNldFJvbGVSZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIPCgdyb29tX2lkGAIgASgJEgwKBHVzZXIYAyABKAkSJQoEcm9sZRgEIAEoDjIXLnJhZnRjaGF0LnYxLk1lbWJlclJvbGUSDwoHZW5kX2JhbhgFIAEoCBIqCghleHBlY3RlZBg8IAEoCzIYLnJhZnRjaGF0LnYxLkV4cGVjdGF0aW9uIhEKD1NldFJvbGVSZXNwb25zZSJmChFEZWxldGVSb29tUmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSDwoHcm9vbV9pZBgCIAEoCRIqCghleHBlY3RlZBg8IAEoCzIYLnJhZnRjaGF0LnYxLkV4cGVjdGF0aW9uIhQKEkRlbGV0ZVJvb21SZXNwb25zZSJSCg9Kb2luUm9vbVJlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEhEKB3Jvb21faWQYAiABKAlIABIOCgRuYW1lGAMgASgJSABCBgoEcm9vbSIzChBKb2luUm9vbVJlc3BvbnNlEh8KBHJvb20YASABKAsyES5yYWZ0Y2hhdC52MS5Sb29tImUKEExlYXZlUm9vbVJlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEg8KB3Jvb21faWQYAiABKAkSKgoIZXhwZWN0ZWQYPCABKAsyGC5yYWZ0Y2hhdC52MS5FeHBlY3RhdGlvbiITChFMZWF2ZVJvb21SZXNwb25zZSJMChJBcmNoaXZlUm9vbVJlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEg8KB3Jvb21faWQYAiABKAkSDwoHcmVzdG9yZRgDIAEoCCIVChNBcmNoaXZlUm9vbVJlc3BvbnNlIhcKFUdldFVucmVhZENvdW50UmVxdWVzdCIoChZHZXRVbnJlYWRDb3VudFJlc3BvbnNlEg4KBnVucmVhZBgBIAEoDSJbChBMaXN0Um9vbXNSZXF1ZXN0EhEKCXBhZ2Vfc2l6ZRgBIAEoBRISCgpwYWdlX3Rva2VuGAIgASgJEhAKCGFyY2hpdmVkGAMgASgIEg4KBnVucmVhZBg8IAEoCCJeChFMaXN0Um9vbXNSZXNwb25zZRIgCgVyb29tcxgBIAMoCzIRLnJhZnRjaGF0LnYxLlJvb20SFwoPbmV4dF9wYWdlX3Rva2VuGAIgASgJEg4KBmN1cnNvchgDIAEoCSJMChJTZWFyY2hSb29tc1JlcXVlc3QSDwoHcGF0dGVybhgBIAEoCRIRCglwYWdlX3NpemUYAiABKAUSEgoKcGFnZV90b2tlbhgDIAEoCSJQChNTZWFyY2hSb29tc1Jlc3BvbnNlEiAKBXJvb21zGAEgAygLMhEucmFmdGNoYXQudjEuUm9vbRIXCg9uZXh0X3BhZ2VfdG9rZW4YAiABKAkimwEKEkxpc3RNZW1iZXJzUmVxdWVzdBIPCgdyb29tX2lkGAEgASgJEhEKCXBhZ2Vfc2l6ZRgCIAEoBRISCgpwYWdlX3Rva2VuGAMgASgJEiUKBHJvbGUYBCABKA4yFy5yYWZ0Y2hhdC52MS5NZW1iZXJSb2xlEg8KB3BhdHRlcm4YBSABKAkSFQoNbWVudGlvbl90ZXh0cxgGIAMoCSJUChNMaXN0TWVtYmVyc1Jlc3BvbnNlEiQKB21lbWJlcnMYASADKAsyEy5yYWZ0Y2hhdC52MS5NZW1iZXISFwoPbmV4dF9wYWdlX3Rva2VuGAIgASgJImMKEkxpc3RUaHJlYWRzUmVxdWVzdBIPCgdyb29tX2lkGAEgASgJEhEKCXBhZ2Vfc2l6ZRgCIAEoBRISCgpwYWdlX3Rva2VuGAMgASgJEhUKDW9ubHlfZm9sbG93ZWQYBCABKAgiUgoTTGlzdFRocmVhZHNSZXNwb25zZRIiCgd0aHJlYWRzGAEgAygLMhEucmFmdGNoYXQudjEuUm9vbRIXCg9uZXh0X3BhZ2VfdG9rZW4YAiABKAkivQEKIVVwZGF0ZU5vdGlmaWNhdGlvblNldHRpbmdzUmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSDwoHcm9vbV9pZBgCIAEoCRJAChVub3RpZmljYXRpb25fc2V0dGluZ3MYAyABKAsyIS5yYWZ0Y2hhdC52MS5Ob3RpZmljYXRpb25TZXR0aW5ncxIvCgt1cGRhdGVfbWFzaxgEIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5GaWVsZE1hc2siRQoiVXBkYXRlTm90aWZpY2F0aW9uU2V0dGluZ3NSZXNwb25zZRIfCgRyb29tGAEgASgLMhEucmFmdGNoYXQudjEuUm9vbSJPCgZNZW1iZXISDAoEbmFtZRgBIAEoCRIQCghyZWFkX3NlcRgCIAEoBBIlCgRyb2xlGAMgASgOMhcucmFmdGNoYXQudjEuTWVtYmVyUm9sZSqRAQoRTm90aWZpY2F0aW9uTGV2ZWwSIgoeTk9USUZJQ0FUSU9OX0xFVkVMX1VOU1BFQ0lGSUVEEAASGgoWTk9USUZJQ0FUSU9OX0xFVkVMX0FMTBABEh8KG05PVElGSUNBVElPTl9MRVZFTF9NRU5USU9OUxACEhsKF05PVElGSUNBVElPTl9MRVZFTF9OT05FEAMqfgoIUm9vbUtpbmQSGQoVUk9PTV9LSU5EX1VOU1BFQ0lGSUVEEAASFAoQUk9PTV9LSU5EX0RJUkVDVBABEhQKEFJPT01fS0lORF9QVUJMSUMQAhIVChFST09NX0tJTkRfUFJJVkFURRADEhQKEFJPT01fS0lORF9USFJFQUQQBCrqAQoKTWVtYmVyUm9sZRIbChdNRU1CRVJfUk9MRV9VTlNQRUNJRklFRBAAEhYKEk1FTUJFUl9ST0xFX0JBTk5FRBABEhQKEE1FTUJFUl9ST0xFX05PTkUQAhIXChNNRU1CRVJfUk9MRV9JTlZJVEVEEAMSFgoSTUVNQkVSX1JPTEVfUkVBREVSEAQSFgoSTUVNQkVSX1JPTEVfTUVNQkVSEAUSGQoVTUVNQkVSX1JPTEVfTU9ERVJBVE9SEAYSFQoRTUVNQkVSX1JPTEVfT1dORVIQBxIWChJNRU1CRVJfUk9MRV9OT0JPRFkQCDLBCwoLUm9vbVNlcnZpY2USYAoOT3BlbkRpcmVjdFJvb20SIi5yYWZ0Y2hhdC52MS5PcGVuRGlyZWN0Um9vbVJlcXVlc3QaIy5yYWZ0Y2hhdC52MS5PcGVuRGlyZWN0Um9vbVJlc3BvbnNlIgWI4f0GAxJUCgpDcmVhdGVSb29tEh4ucmFmdGNoYXQudjEuQ3JlYXRlUm9vbVJlcXVlc3QaHy5yYWZ0Y2hhdC52MS5DcmVhdGVSb29tUmVzcG9uc2UiBYjh/QYDEksKB0dldFJvb20SGy5yYWZ0Y2hhdC52MS5HZXRSb29tUmVxdWVzdBocLnJhZnRjaGF0LnYxLkdldFJvb21SZXNwb25zZSIFiOH9BgESWQoKVXBkYXRlUm9vbRIeLnJhZnRjaGF0LnYxLlVwZGF0ZVJvb21SZXF1ZXN0Gh8ucmFmdGNoYXQudjEuVXBkYXRlUm9vbVJlc3BvbnNlIgqI4f0GA5Dh/QYBElQKCkRlbGV0ZVJvb20SHi5yYWZ0Y2hhdC52MS5EZWxldGVSb29tUmVxdWVzdBofLnJhZnRjaGF0LnYxLkRlbGV0ZVJvb21SZXNwb25zZSIFiOH9BgMSTgoISm9pblJvb20SHC5yYWZ0Y2hhdC52MS5Kb2luUm9vbVJlcXVlc3QaHS5yYWZ0Y2hhdC52MS5Kb2luUm9vbVJlc3BvbnNlIgWI4f0GAxJRCglMZWF2ZVJvb20SHS5yYWZ0Y2hhdC52MS5MZWF2ZVJvb21SZXF1ZXN0Gh4ucmFmdGNoYXQudjEuTGVhdmVSb29tUmVzcG9uc2UiBYjh/QYDElwKC0FyY2hpdmVSb29tEh8ucmFmdGNoYXQudjEuQXJjaGl2ZVJvb21SZXF1ZXN0GiAucmFmdGNoYXQudjEuQXJjaGl2ZVJvb21SZXNwb25zZSIKiOH9BgOQ4f0GARJQCgdTZXRSb2xlEhsucmFmdGNoYXQudjEuU2V0Um9sZVJlcXVlc3QaHC5yYWZ0Y2hhdC52MS5TZXRSb2xlUmVzcG9uc2UiCojh/QYDkOH9BgESXQoNUHJldmlld0NoYW5nZRIhLnJhZnRjaGF0LnYxLlByZXZpZXdDaGFuZ2VSZXF1ZXN0GiIucmFmdGNoYXQudjEuUHJldmlld0NoYW5nZVJlc3BvbnNlIgWI4f0GARJRCglMaXN0Um9vbXMSHS5yYWZ0Y2hhdC52MS5MaXN0Um9vbXNSZXF1ZXN0Gh4ucmFmdGNoYXQudjEuTGlzdFJvb21zUmVzcG9uc2UiBYjh/QYBEmAKDkdldFVucmVhZENvdW50EiIucmFmdGNoYXQudjEuR2V0VW5yZWFkQ291bnRSZXF1ZXN0GiMucmFmdGNoYXQudjEuR2V0VW5yZWFkQ291bnRSZXNwb25zZSIFiOH9BgESVwoLU2VhcmNoUm9vbXMSHy5yYWZ0Y2hhdC52MS5TZWFyY2hSb29tc1JlcXVlc3QaIC5yYWZ0Y2hhdC52MS5TZWFyY2hSb29tc1Jlc3BvbnNlIgWI4f0GAhJXCgtMaXN0TWVtYmVycxIfLnJhZnRjaGF0LnYxLkxpc3RNZW1iZXJzUmVxdWVzdBogLnJhZnRjaGF0LnYxLkxpc3RNZW1iZXJzUmVzcG9uc2UiBYjh/QYBElcKC0xpc3RUaHJlYWRzEh8ucmFmdGNoYXQudjEuTGlzdFRocmVhZHNSZXF1ZXN0GiAucmFmdGNoYXQudjEuTGlzdFRocmVhZHNSZXNwb25zZSIFiOH9BgESiQEKGlVwZGF0ZU5vdGlmaWNhdGlvblNldHRpbmdzEi4ucmFmdGNoYXQudjEuVXBkYXRlTm90aWZpY2F0aW9uU2V0dGluZ3NSZXF1ZXN0Gi8ucmFmdGNoYXQudjEuVXBkYXRlTm90aWZpY2F0aW9uU2V0dGluZ3NSZXNwb25zZSIKiOH9BgOQ4f0GAUIkWiJleGFtcGxlLmNvbS9jaGF0L3JwYy9jaGF0cGI7Y2hhdHBiYgZwcm90bzM", [file_google_protobuf_duration, file_google_protobuf_field_mask, file_google_protobuf_timestamp, file_raftchat_v1_message, file_raftchat_v1_method]);
+  fileDesc("ChZyYWZ0Y2hhdC92MS9yb29tLnByb3RvEgtyYWZ0Y2hhdC52MSLtBgoEUm9vbRIKCgJpZBgBIAEoCRIjCgRraW5kGAIgASgOMhUucmFmdGNoYXQudjEuUm9vbUtpbmQSDAoEbmFtZRgDIAEoCRIMCgRwZWVyGAQgASgJEi8KC2NyZWF0ZV90aW1lGAUgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIPCgdtZW1iZXJzGAYgASgEEhAKCGxhc3Rfc2VxGAcgASgEEhAKCHJlYWRfc2VxGAggASgEEg4KBnVucmVhZBgJIAEoBBINCgV0b3BpYxgKIAEoCRISCgphdmF0YXJfdXJpGAsgASgJEgwKBGRhdGEYDCABKAkSIQoFcnVsZXMYDiABKAsyEi5yYWZ0Y2hhdC52MS5SdWxlcxIRCglmaXJzdF9zZXEYDyABKAQSLwoLZGVsZXRlX3RpbWUYESABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEiUKBHJvbGUYEiABKA4yFy5yYWZ0Y2hhdC52MS5NZW1iZXJSb2xlEhcKD3VucmVhZF9tZW50aW9ucxgTIAEoBBIUCgxkaXNwbGF5X25hbWUYFSABKAkSKgoMbGFzdF9tZXNzYWdlGBYgASgLMhQucmFmdGNoYXQudjEuTWVzc2FnZRIPCgdpbnZpdGVyGBcgASgJEisKC3RocmVhZF9yb290GBAgASgLMhYucmFmdGNoYXQudjEuTWVzc2FnZUlkEkAKFW5vdGlmaWNhdGlvbl9zZXR0aW5ncxgUIAEoCzIhLnJhZnRjaGF0LnYxLk5vdGlmaWNhdGlvblNldHRpbmdzEgsKA2tleRgtIAEoCRIQCghhcmNoaXZlZBgyIAEoCBIVCg1vdGhlcl9tZW1iZXJzGDMgAygJEhgKEGF2YXRhcl9mcm9tX2hvc3QYNCABKAgSFgoOaGlkZXNfYXVkaWVuY2UYNSABKAgSFgoOa2VlcHNfdmVyc2lvbnMYNyABKAgSEgoKbGVnYWxfaG9sZBg4IAEoCBIUCgxoYXNfdmVyc2lvbnMYPCABKAgSLQoLcmVzdHJpY3Rpb24YRiABKAsyGC5yYWZ0Y2hhdC52MS5SZXN0cmljdGlvbhIvCgxkZWxldGVfYWZ0ZXIYRyABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24iigIKC1Jlc3RyaWN0aW9uEioKBGtpbmQYASABKA4yHC5yYWZ0Y2hhdC52MS5SZXN0cmljdGlvbktpbmQSDAoEdXNlchgCIAEoCRIPCgdyb29tX2lkGAMgASgJEiwKCGVuZF90aW1lGAQgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIOCgZyZWFzb24YBSABKAkSLwoLY3JlYXRlX3RpbWUYBiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEhEKCW1vZGVyYXRvchgHIAEoCRIuCg1yZXN0cmljdGVkX2J5GAggASgOMhcucmFmdGNoYXQudjEuTWVtYmVyUm9sZSKhAQoUTm90aWZpY2F0aW9uU2V0dGluZ3MSLQoFbGV2ZWwYASABKA4yHi5yYWZ0Y2hhdC52MS5Ob3RpZmljYXRpb25MZXZlbBIxCg1tdXRlX2VuZF90aW1lGAIgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIVCg1tYXJrZWRfdW5yZWFkGAMgASgIEhAKCGZhdm9yaXRlGAQgASgIIuoDCgVSdWxlcxIlCgRzZW5kGAEgASgOMhcucmFmdGNoYXQudjEuTWVtYmVyUm9sZRInCgZpbnZpdGUYAiABKA4yFy5yYWZ0Y2hhdC52MS5NZW1iZXJSb2xlEicKBnVwZGF0ZRgDIAEoDjIXLnJhZnRjaGF0LnYxLk1lbWJlclJvbGUSJgoFcmVhY3QYBCABKA4yFy5yYWZ0Y2hhdC52MS5NZW1iZXJSb2xlEjEKEG1lbnRpb25fZXZlcnlvbmUYBSABKA4yFy5yYWZ0Y2hhdC52MS5NZW1iZXJSb2xlEiQKA3BpbhgGIAEoDjIXLnJhZnRjaGF0LnYxLk1lbWJlclJvbGUSLAoJc2xvd19tb2RlGAcgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEhQKDGhpZGVfaGlzdG9yeRgIIAEoCBIsCglyZXRlbnRpb24YCSABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SLQoMdGhyZWFkX3JlcGx5GAogASgOMhcucmFmdGNoYXQudjEuTWVtYmVyUm9sZRIWCg5ndWVzdHNfYWxsb3dlZBgLIAEoCBIuCg1zZXRfc2xvd19tb2RlGBQgASgOMhcucmFmdGNoYXQudjEuTWVtYmVyUm9sZSK9AQoLRXhwZWN0YXRpb24SJQoEcm9sZRgBIAEoDjIXLnJhZnRjaGF0LnYxLk1lbWJlclJvbGUSGwoOa2VlcHNfdmVyc2lvbnMYAiABKAhIAIgBARIXCgpsZWdhbF9ob2xkGAMgASgISAGIAQESLwoMY29uc2VxdWVuY2VzGAQgASgLMhkucmFmdGNoYXQudjEuQ29uc2VxdWVuY2VzQhEKD19rZWVwc192ZXJzaW9uc0INCgtfbGVnYWxfaG9sZCKrAQoMQ29uc2VxdWVuY2VzEhQKDGRlbGV0ZXNfcm9vbRgBIAEoCBIWCg5kZWxldGVzX3JlY29yZBgCIAEoCBIWCgluZXdfb3duZXIYAyABKAlIAIgBARIZChFlbmRlZF9pbnZpdGF0aW9ucxgEIAEoDRIsCglyZXRlbnRpb24YBSABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb25CDAoKX25ld19vd25lciL0AQoUUHJldmlld0NoYW5nZVJlcXVlc3QSMwoKbGVhdmVfcm9vbRgBIAEoCzIdLnJhZnRjaGF0LnYxLkxlYXZlUm9vbVJlcXVlc3RIABIvCghzZXRfcm9sZRgCIAEoCzIbLnJhZnRjaGF0LnYxLlNldFJvbGVSZXF1ZXN0SAASNQoLdXBkYXRlX3Jvb20YAyABKAsyHi5yYWZ0Y2hhdC52MS5VcGRhdGVSb29tUmVxdWVzdEgAEjUKC2RlbGV0ZV9yb29tGAQgASgLMh4ucmFmdGNoYXQudjEuRGVsZXRlUm9vbVJlcXVlc3RIAEIICgZjaGFuZ2UiWgoVUHJldmlld0NoYW5nZVJlc3BvbnNlEioKCGV4cGVjdGVkGAEgASgLMhgucmFmdGNoYXQudjEuRXhwZWN0YXRpb24SFQoNaW52aXRlZF91c2VycxgCIAMoCSI7ChVPcGVuRGlyZWN0Um9vbVJlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEgwKBG5hbWUYAiABKAkiOQoWT3BlbkRpcmVjdFJvb21SZXNwb25zZRIfCgRyb29tGAEgASgLMhEucmFmdGNoYXQudjEuUm9vbSLGAQoRQ3JlYXRlUm9vbVJlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEgwKBG5hbWUYAiABKAkSIwoEa2luZBgDIAEoDjIVLnJhZnRjaGF0LnYxLlJvb21LaW5kEg0KBXRvcGljGAQgASgJEhIKCmF2YXRhcl91cmkYBSABKAkSDAoEZGF0YRgGIAEoCRIhCgVydWxlcxgHIAEoCzISLnJhZnRjaGF0LnYxLlJ1bGVzEhQKDGRpc3BsYXlfbmFtZRgIIAEoCSI1ChJDcmVhdGVSb29tUmVzcG9uc2USHwoEcm9vbRgBIAEoCzIRLnJhZnRjaGF0LnYxLlJvb20iMwoOR2V0Um9vbVJlcXVlc3QSDwoHcm9vbV9pZBgBIAEoCRIQCghyb29tX2tleRgtIAEoCSIyCg9HZXRSb29tUmVzcG9uc2USHwoEcm9vbRgBIAEoCzIRLnJhZnRjaGF0LnYxLlJvb20i4wIKEVVwZGF0ZVJvb21SZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIPCgdyb29tX2lkGAIgASgJEhEKBG5hbWUYAyABKAlIAIgBARISCgV0b3BpYxgEIAEoCUgBiAEBEhcKCmF2YXRhcl91cmkYBSABKAlIAogBARIRCgRkYXRhGAYgASgJSAOIAQESIQoFcnVsZXMYByABKAsyEi5yYWZ0Y2hhdC52MS5SdWxlcxIZCgxkaXNwbGF5X25hbWUYCCABKAlIBIgBARIuCgpydWxlc19tYXNrGAkgASgLMhouZ29vZ2xlLnByb3RvYnVmLkZpZWxkTWFzaxIqCghleHBlY3RlZBg8IAEoCzIYLnJhZnRjaGF0LnYxLkV4cGVjdGF0aW9uQgcKBV9uYW1lQggKBl90b3BpY0INCgtfYXZhdGFyX3VyaUIHCgVfZGF0YUIPCg1fZGlzcGxheV9uYW1lIjUKElVwZGF0ZVJvb21SZXNwb25zZRIfCgRyb29tGAEgASgLMhEucmFmdGNoYXQudjEuUm9vbSKpAQoOU2V0Um9sZVJlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEg8KB3Jvb21faWQYAiABKAkSDAoEdXNlchgDIAEoCRIlCgRyb2xlGAQgASgOMhcucmFmdGNoYXQudjEuTWVtYmVyUm9sZRIPCgdlbmRfYmFuGAUgASgIEioKCGV4cGVjdGVkGDwgASgLMhgucmFmdGNoYXQudjEuRXhwZWN0YXRpb24iEQoPU2V0Um9sZVJlc3BvbnNlIr0BCg9SZXN0cmljdFJlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEg8KB3Jvb21faWQYAiABKAkSDAoEdXNlchgDIAEoCRIqCgRraW5kGAQgASgOMhwucmFmdGNoYXQudjEuUmVzdHJpY3Rpb25LaW5kEisKCGR1cmF0aW9uGAUgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEg4KBnJlYXNvbhgGIAEoCRIMCgRsaWZ0GAcgASgIIkEKEFJlc3RyaWN0UmVzcG9uc2USLQoLcmVzdHJpY3Rpb24YASABKAsyGC5yYWZ0Y2hhdC52MS5SZXN0cmljdGlvbiJfChdMaXN0UmVzdHJpY3Rpb25zUmVxdWVzdBIPCgdyb29tX2lkGAEgASgJEhEKCXBhZ2Vfc2l6ZRgCIAEoBRISCgpwYWdlX3Rva2VuGAMgASgJEgwKBHVzZXIYBCABKAkiYwoYTGlzdFJlc3RyaWN0aW9uc1Jlc3BvbnNlEi4KDHJlc3RyaWN0aW9ucxgBIAMoCzIYLnJhZnRjaGF0LnYxLlJlc3RyaWN0aW9uEhcKD25leHRfcGFnZV90b2tlbhgCIAEoCSJmChFEZWxldGVSb29tUmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSDwoHcm9vbV9pZBgCIAEoCRIqCghleHBlY3RlZBg8IAEoCzIYLnJhZnRjaGF0LnYxLkV4cGVjdGF0aW9uIhQKEkRlbGV0ZVJvb21SZXNwb25zZSJSCg9Kb2luUm9vbVJlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEhEKB3Jvb21faWQYAiABKAlIABIOCgRuYW1lGAMgASgJSABCBgoEcm9vbSIzChBKb2luUm9vbVJlc3BvbnNlEh8KBHJvb20YASABKAsyES5yYWZ0Y2hhdC52MS5Sb29tImUKEExlYXZlUm9vbVJlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEg8KB3Jvb21faWQYAiABKAkSKgoIZXhwZWN0ZWQYPCABKAsyGC5yYWZ0Y2hhdC52MS5FeHBlY3RhdGlvbiITChFMZWF2ZVJvb21SZXNwb25zZSJMChJBcmNoaXZlUm9vbVJlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEg8KB3Jvb21faWQYAiABKAkSDwoHcmVzdG9yZRgDIAEoCCIVChNBcmNoaXZlUm9vbVJlc3BvbnNlIhcKFUdldFVucmVhZENvdW50UmVxdWVzdCIoChZHZXRVbnJlYWRDb3VudFJlc3BvbnNlEg4KBnVucmVhZBgBIAEoDSJbChBMaXN0Um9vbXNSZXF1ZXN0EhEKCXBhZ2Vfc2l6ZRgBIAEoBRISCgpwYWdlX3Rva2VuGAIgASgJEhAKCGFyY2hpdmVkGAMgASgIEg4KBnVucmVhZBg8IAEoCCJeChFMaXN0Um9vbXNSZXNwb25zZRIgCgVyb29tcxgBIAMoCzIRLnJhZnRjaGF0LnYxLlJvb20SFwoPbmV4dF9wYWdlX3Rva2VuGAIgASgJEg4KBmN1cnNvchgDIAEoCSJMChJTZWFyY2hSb29tc1JlcXVlc3QSDwoHcGF0dGVybhgBIAEoCRIRCglwYWdlX3NpemUYAiABKAUSEgoKcGFnZV90b2tlbhgDIAEoCSJQChNTZWFyY2hSb29tc1Jlc3BvbnNlEiAKBXJvb21zGAEgAygLMhEucmFmdGNoYXQudjEuUm9vbRIXCg9uZXh0X3BhZ2VfdG9rZW4YAiABKAkimwEKEkxpc3RNZW1iZXJzUmVxdWVzdBIPCgdyb29tX2lkGAEgASgJEhEKCXBhZ2Vfc2l6ZRgCIAEoBRISCgpwYWdlX3Rva2VuGAMgASgJEiUKBHJvbGUYBCABKA4yFy5yYWZ0Y2hhdC52MS5NZW1iZXJSb2xlEg8KB3BhdHRlcm4YBSABKAkSFQoNbWVudGlvbl90ZXh0cxgGIAMoCSJUChNMaXN0TWVtYmVyc1Jlc3BvbnNlEiQKB21lbWJlcnMYASADKAsyEy5yYWZ0Y2hhdC52MS5NZW1iZXISFwoPbmV4dF9wYWdlX3Rva2VuGAIgASgJImMKEkxpc3RUaHJlYWRzUmVxdWVzdBIPCgdyb29tX2lkGAEgASgJEhEKCXBhZ2Vfc2l6ZRgCIAEoBRISCgpwYWdlX3Rva2VuGAMgASgJEhUKDW9ubHlfZm9sbG93ZWQYBCABKAgiUgoTTGlzdFRocmVhZHNSZXNwb25zZRIiCgd0aHJlYWRzGAEgAygLMhEucmFmdGNoYXQudjEuUm9vbRIXCg9uZXh0X3BhZ2VfdG9rZW4YAiABKAkivQEKIVVwZGF0ZU5vdGlmaWNhdGlvblNldHRpbmdzUmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSDwoHcm9vbV9pZBgCIAEoCRJAChVub3RpZmljYXRpb25fc2V0dGluZ3MYAyABKAsyIS5yYWZ0Y2hhdC52MS5Ob3RpZmljYXRpb25TZXR0aW5ncxIvCgt1cGRhdGVfbWFzaxgEIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5GaWVsZE1hc2siRQoiVXBkYXRlTm90aWZpY2F0aW9uU2V0dGluZ3NSZXNwb25zZRIfCgRyb29tGAEgASgLMhEucmFmdGNoYXQudjEuUm9vbSJPCgZNZW1iZXISDAoEbmFtZRgBIAEoCRIQCghyZWFkX3NlcRgCIAEoBBIlCgRyb2xlGAMgASgOMhcucmFmdGNoYXQudjEuTWVtYmVyUm9sZSpoCg9SZXN0cmljdGlvbktpbmQSIAocUkVTVFJJQ1RJT05fS0lORF9VTlNQRUNJRklFRBAAEhkKFVJFU1RSSUNUSU9OX0tJTkRfTVVURRABEhgKFFJFU1RSSUNUSU9OX0tJTkRfQkFOEAIqkQEKEU5vdGlmaWNhdGlvbkxldmVsEiIKHk5PVElGSUNBVElPTl9MRVZFTF9VTlNQRUNJRklFRBAAEhoKFk5PVElGSUNBVElPTl9MRVZFTF9BTEwQARIfChtOT1RJRklDQVRJT05fTEVWRUxfTUVOVElPTlMQAhIbChdOT1RJRklDQVRJT05fTEVWRUxfTk9ORRADKn4KCFJvb21LaW5kEhkKFVJPT01fS0lORF9VTlNQRUNJRklFRBAAEhQKEFJPT01fS0lORF9ESVJFQ1QQARIUChBST09NX0tJTkRfUFVCTElDEAISFQoRUk9PTV9LSU5EX1BSSVZBVEUQAxIUChBST09NX0tJTkRfVEhSRUFEEAQq6gEKCk1lbWJlclJvbGUSGwoXTUVNQkVSX1JPTEVfVU5TUEVDSUZJRUQQABIWChJNRU1CRVJfUk9MRV9CQU5ORUQQARIUChBNRU1CRVJfUk9MRV9OT05FEAISFwoTTUVNQkVSX1JPTEVfSU5WSVRFRBADEhYKEk1FTUJFUl9ST0xFX1JFQURFUhAEEhYKEk1FTUJFUl9ST0xFX01FTUJFUhAFEhkKFU1FTUJFUl9ST0xFX01PREVSQVRPUhAGEhUKEU1FTUJFUl9ST0xFX09XTkVSEAcSFgoSTUVNQkVSX1JPTEVfTk9CT0RZEAgy+QwKC1Jvb21TZXJ2aWNlEmAKDk9wZW5EaXJlY3RSb29tEiIucmFmdGNoYXQudjEuT3BlbkRpcmVjdFJvb21SZXF1ZXN0GiMucmFmdGNoYXQudjEuT3BlbkRpcmVjdFJvb21SZXNwb25zZSIFiOH9BgMSVAoKQ3JlYXRlUm9vbRIeLnJhZnRjaGF0LnYxLkNyZWF0ZVJvb21SZXF1ZXN0Gh8ucmFmdGNoYXQudjEuQ3JlYXRlUm9vbVJlc3BvbnNlIgWI4f0GAxJLCgdHZXRSb29tEhsucmFmdGNoYXQudjEuR2V0Um9vbVJlcXVlc3QaHC5yYWZ0Y2hhdC52MS5HZXRSb29tUmVzcG9uc2UiBYjh/QYBElkKClVwZGF0ZVJvb20SHi5yYWZ0Y2hhdC52MS5VcGRhdGVSb29tUmVxdWVzdBofLnJhZnRjaGF0LnYxLlVwZGF0ZVJvb21SZXNwb25zZSIKiOH9BgOQ4f0GARJUCgpEZWxldGVSb29tEh4ucmFmdGNoYXQudjEuRGVsZXRlUm9vbVJlcXVlc3QaHy5yYWZ0Y2hhdC52MS5EZWxldGVSb29tUmVzcG9uc2UiBYjh/QYDEk4KCEpvaW5Sb29tEhwucmFmdGNoYXQudjEuSm9pblJvb21SZXF1ZXN0Gh0ucmFmdGNoYXQudjEuSm9pblJvb21SZXNwb25zZSIFiOH9BgMSUQoJTGVhdmVSb29tEh0ucmFmdGNoYXQudjEuTGVhdmVSb29tUmVxdWVzdBoeLnJhZnRjaGF0LnYxLkxlYXZlUm9vbVJlc3BvbnNlIgWI4f0GAxJcCgtBcmNoaXZlUm9vbRIfLnJhZnRjaGF0LnYxLkFyY2hpdmVSb29tUmVxdWVzdBogLnJhZnRjaGF0LnYxLkFyY2hpdmVSb29tUmVzcG9uc2UiCojh/QYDkOH9BgESUAoHU2V0Um9sZRIbLnJhZnRjaGF0LnYxLlNldFJvbGVSZXF1ZXN0GhwucmFmdGNoYXQudjEuU2V0Um9sZVJlc3BvbnNlIgqI4f0GA5Dh/QYBEl0KDVByZXZpZXdDaGFuZ2USIS5yYWZ0Y2hhdC52MS5QcmV2aWV3Q2hhbmdlUmVxdWVzdBoiLnJhZnRjaGF0LnYxLlByZXZpZXdDaGFuZ2VSZXNwb25zZSIFiOH9BgESTgoIUmVzdHJpY3QSHC5yYWZ0Y2hhdC52MS5SZXN0cmljdFJlcXVlc3QaHS5yYWZ0Y2hhdC52MS5SZXN0cmljdFJlc3BvbnNlIgWI4f0GAxJmChBMaXN0UmVzdHJpY3Rpb25zEiQucmFmdGNoYXQudjEuTGlzdFJlc3RyaWN0aW9uc1JlcXVlc3QaJS5yYWZ0Y2hhdC52MS5MaXN0UmVzdHJpY3Rpb25zUmVzcG9uc2UiBYjh/QYBElEKCUxpc3RSb29tcxIdLnJhZnRjaGF0LnYxLkxpc3RSb29tc1JlcXVlc3QaHi5yYWZ0Y2hhdC52MS5MaXN0Um9vbXNSZXNwb25zZSIFiOH9BgESYAoOR2V0VW5yZWFkQ291bnQSIi5yYWZ0Y2hhdC52MS5HZXRVbnJlYWRDb3VudFJlcXVlc3QaIy5yYWZ0Y2hhdC52MS5HZXRVbnJlYWRDb3VudFJlc3BvbnNlIgWI4f0GARJXCgtTZWFyY2hSb29tcxIfLnJhZnRjaGF0LnYxLlNlYXJjaFJvb21zUmVxdWVzdBogLnJhZnRjaGF0LnYxLlNlYXJjaFJvb21zUmVzcG9uc2UiBYjh/QYCElcKC0xpc3RNZW1iZXJzEh8ucmFmdGNoYXQudjEuTGlzdE1lbWJlcnNSZXF1ZXN0GiAucmFmdGNoYXQudjEuTGlzdE1lbWJlcnNSZXNwb25zZSIFiOH9BgESVwoLTGlzdFRocmVhZHMSHy5yYWZ0Y2hhdC52MS5MaXN0VGhyZWFkc1JlcXVlc3QaIC5yYWZ0Y2hhdC52MS5MaXN0VGhyZWFkc1Jlc3BvbnNlIgWI4f0GARKJAQoaVXBkYXRlTm90aWZpY2F0aW9uU2V0dGluZ3MSLi5yYWZ0Y2hhdC52MS5VcGRhdGVOb3RpZmljYXRpb25TZXR0aW5nc1JlcXVlc3QaLy5yYWZ0Y2hhdC52MS5VcGRhdGVOb3RpZmljYXRpb25TZXR0aW5nc1Jlc3BvbnNlIgqI4f0GA5Dh/QYBQiRaImV4YW1wbGUuY29tL2NoYXQvcnBjL2NoYXRwYjtjaGF0cGJiBnByb3RvMw", [file_google_protobuf_duration, file_google_protobuf_field_mask, file_google_protobuf_timestamp, file_raftchat_v1_message, file_raftchat_v1_method]);
 
 /**
  * Room is a conversation.
@@ -273,6 +273,24 @@ export type Room = Message<"raftchat.v1.Room"> & {
    * @generated from field: bool has_versions = 60;
    */
   hasVersions: boolean;
+
+  /**
+   * The caller's ban from the room, or else the caller's mute in it or in the
+   * parent of this thread. Not set in events, or for a ban by SetRole. See
+   * Account.restriction for a mute that applies everywhere.
+   *
+   * @generated from field: raftchat.v1.Restriction restriction = 70;
+   */
+  restriction?: Restriction | undefined;
+
+  /**
+   * The time after its last message at which the cluster deletes the room; see
+   * raftchat.admin.v1.EnsureRoomRequest.delete_after. Not set for a room that
+   * stays, or for a thread.
+   *
+   * @generated from field: google.protobuf.Duration delete_after = 71;
+   */
+  deleteAfter?: Duration | undefined;
 };
 
 /**
@@ -281,6 +299,87 @@ export type Room = Message<"raftchat.v1.Room"> & {
  */
 export const RoomSchema: GenMessage<Room> = /*@__PURE__*/
   messageDesc(file_raftchat_v1_room, 0);
+
+/**
+ * Restriction is a mute or a ban of a user, in a room or everywhere. A user can
+ * have one of each kind in each place. Only that user, the room's moderators,
+ * operators and the application learn its reason.
+ *
+ * A restriction ends by the clock of the cluster, at the same moment on all
+ * nodes. It outlasts leaving the room, a restore, and an export with its
+ * import.
+ *
+ * @generated from message raftchat.v1.Restriction
+ */
+export type Restriction = Message<"raftchat.v1.Restriction"> & {
+  /**
+   * What the user cannot do.
+   *
+   * @generated from field: raftchat.v1.RestrictionKind kind = 1;
+   */
+  kind: RestrictionKind;
+
+  /**
+   * The name of the restricted user.
+   *
+   * @generated from field: string user = 2;
+   */
+  user: string;
+
+  /**
+   * Empty if the restriction applies everywhere.
+   *
+   * @generated from field: string room_id = 3;
+   */
+  roomId: string;
+
+  /**
+   * Not set if the restriction lasts until it is lifted.
+   *
+   * @generated from field: google.protobuf.Timestamp end_time = 4;
+   */
+  endTime?: Timestamp | undefined;
+
+  /**
+   * Plain text of at most 1,024 bytes, or empty. A user does not see the reason
+   * of a moderator whom that user blocks.
+   *
+   * @generated from field: string reason = 5;
+   */
+  reason: string;
+
+  /**
+   * Not set for a ban by SetRole, or for an account that UpdateAccount has
+   * disabled.
+   *
+   * @generated from field: google.protobuf.Timestamp create_time = 6;
+   */
+  createTime?: Timestamp | undefined;
+
+  /**
+   * The user who has imposed the restriction. Empty for the application, and if
+   * the account is deleted. The restricted user does not learn this field or
+   * the next one.
+   *
+   * @generated from field: string moderator = 7;
+   */
+  moderator: string;
+
+  /**
+   * The lowest role that may lift the restriction: MODERATOR or OWNER, or
+   * NOBODY if only an operator may.
+   *
+   * @generated from field: raftchat.v1.MemberRole restricted_by = 8;
+   */
+  restrictedBy: MemberRole;
+};
+
+/**
+ * Describes the message raftchat.v1.Restriction.
+ * Use `create(RestrictionSchema)` to create a new message.
+ */
+export const RestrictionSchema: GenMessage<Restriction> = /*@__PURE__*/
+  messageDesc(file_raftchat_v1_room, 1);
 
 /**
  * NotificationSettings determine which messages of a room notify one user. They
@@ -325,7 +424,7 @@ export type NotificationSettings = Message<"raftchat.v1.NotificationSettings"> &
  * Use `create(NotificationSettingsSchema)` to create a new message.
  */
 export const NotificationSettingsSchema: GenMessage<NotificationSettings> = /*@__PURE__*/
-  messageDesc(file_raftchat_v1_room, 1);
+  messageDesc(file_raftchat_v1_room, 2);
 
 /**
  * Rules contains the lowest role that each action in a room needs. READER,
@@ -427,6 +526,15 @@ export type Rules = Message<"raftchat.v1.Rules"> & {
    * @generated from field: bool guests_allowed = 11;
    */
   guestsAllowed: boolean;
+
+  /**
+   * Change slow_mode, with an UpdateRoomRequest that has only this rule in its
+   * rules_mask and changes nothing else. The default is MODERATOR, but NOBODY
+   * in a room with a key. The owner always may.
+   *
+   * @generated from field: raftchat.v1.MemberRole set_slow_mode = 20;
+   */
+  setSlowMode: MemberRole;
 };
 
 /**
@@ -434,7 +542,7 @@ export type Rules = Message<"raftchat.v1.Rules"> & {
  * Use `create(RulesSchema)` to create a new message.
  */
 export const RulesSchema: GenMessage<Rules> = /*@__PURE__*/
-  messageDesc(file_raftchat_v1_room, 2);
+  messageDesc(file_raftchat_v1_room, 3);
 
 /**
  * Expectation keeps a request from acting on a state that its user has not seen.
@@ -483,7 +591,7 @@ export type Expectation = Message<"raftchat.v1.Expectation"> & {
  * Use `create(ExpectationSchema)` to create a new message.
  */
 export const ExpectationSchema: GenMessage<Expectation> = /*@__PURE__*/
-  messageDesc(file_raftchat_v1_room, 3);
+  messageDesc(file_raftchat_v1_room, 4);
 
 /**
  * Consequences are the effects of a request that its caller cannot undo.
@@ -534,7 +642,7 @@ export type Consequences = Message<"raftchat.v1.Consequences"> & {
  * Use `create(ConsequencesSchema)` to create a new message.
  */
 export const ConsequencesSchema: GenMessage<Consequences> = /*@__PURE__*/
-  messageDesc(file_raftchat_v1_room, 4);
+  messageDesc(file_raftchat_v1_room, 5);
 
 /**
  * @generated from message raftchat.v1.PreviewChangeRequest
@@ -577,7 +685,7 @@ export type PreviewChangeRequest = Message<"raftchat.v1.PreviewChangeRequest"> &
  * Use `create(PreviewChangeRequestSchema)` to create a new message.
  */
 export const PreviewChangeRequestSchema: GenMessage<PreviewChangeRequest> = /*@__PURE__*/
-  messageDesc(file_raftchat_v1_room, 5);
+  messageDesc(file_raftchat_v1_room, 6);
 
 /**
  * @generated from message raftchat.v1.PreviewChangeResponse
@@ -603,7 +711,7 @@ export type PreviewChangeResponse = Message<"raftchat.v1.PreviewChangeResponse">
  * Use `create(PreviewChangeResponseSchema)` to create a new message.
  */
 export const PreviewChangeResponseSchema: GenMessage<PreviewChangeResponse> = /*@__PURE__*/
-  messageDesc(file_raftchat_v1_room, 6);
+  messageDesc(file_raftchat_v1_room, 7);
 
 /**
  * @generated from message raftchat.v1.OpenDirectRoomRequest
@@ -627,7 +735,7 @@ export type OpenDirectRoomRequest = Message<"raftchat.v1.OpenDirectRoomRequest">
  * Use `create(OpenDirectRoomRequestSchema)` to create a new message.
  */
 export const OpenDirectRoomRequestSchema: GenMessage<OpenDirectRoomRequest> = /*@__PURE__*/
-  messageDesc(file_raftchat_v1_room, 7);
+  messageDesc(file_raftchat_v1_room, 8);
 
 /**
  * @generated from message raftchat.v1.OpenDirectRoomResponse
@@ -646,7 +754,7 @@ export type OpenDirectRoomResponse = Message<"raftchat.v1.OpenDirectRoomResponse
  * Use `create(OpenDirectRoomResponseSchema)` to create a new message.
  */
 export const OpenDirectRoomResponseSchema: GenMessage<OpenDirectRoomResponse> = /*@__PURE__*/
-  messageDesc(file_raftchat_v1_room, 8);
+  messageDesc(file_raftchat_v1_room, 9);
 
 /**
  * @generated from message raftchat.v1.CreateRoomRequest
@@ -714,7 +822,7 @@ export type CreateRoomRequest = Message<"raftchat.v1.CreateRoomRequest"> & {
  * Use `create(CreateRoomRequestSchema)` to create a new message.
  */
 export const CreateRoomRequestSchema: GenMessage<CreateRoomRequest> = /*@__PURE__*/
-  messageDesc(file_raftchat_v1_room, 9);
+  messageDesc(file_raftchat_v1_room, 10);
 
 /**
  * @generated from message raftchat.v1.CreateRoomResponse
@@ -733,7 +841,7 @@ export type CreateRoomResponse = Message<"raftchat.v1.CreateRoomResponse"> & {
  * Use `create(CreateRoomResponseSchema)` to create a new message.
  */
 export const CreateRoomResponseSchema: GenMessage<CreateRoomResponse> = /*@__PURE__*/
-  messageDesc(file_raftchat_v1_room, 10);
+  messageDesc(file_raftchat_v1_room, 11);
 
 /**
  * @generated from message raftchat.v1.GetRoomRequest
@@ -758,7 +866,7 @@ export type GetRoomRequest = Message<"raftchat.v1.GetRoomRequest"> & {
  * Use `create(GetRoomRequestSchema)` to create a new message.
  */
 export const GetRoomRequestSchema: GenMessage<GetRoomRequest> = /*@__PURE__*/
-  messageDesc(file_raftchat_v1_room, 11);
+  messageDesc(file_raftchat_v1_room, 12);
 
 /**
  * @generated from message raftchat.v1.GetRoomResponse
@@ -777,7 +885,7 @@ export type GetRoomResponse = Message<"raftchat.v1.GetRoomResponse"> & {
  * Use `create(GetRoomResponseSchema)` to create a new message.
  */
 export const GetRoomResponseSchema: GenMessage<GetRoomResponse> = /*@__PURE__*/
-  messageDesc(file_raftchat_v1_room, 12);
+  messageDesc(file_raftchat_v1_room, 13);
 
 /**
  * UpdateRoomRequest has new values for a room, with the limits of
@@ -861,7 +969,7 @@ export type UpdateRoomRequest = Message<"raftchat.v1.UpdateRoomRequest"> & {
  * Use `create(UpdateRoomRequestSchema)` to create a new message.
  */
 export const UpdateRoomRequestSchema: GenMessage<UpdateRoomRequest> = /*@__PURE__*/
-  messageDesc(file_raftchat_v1_room, 13);
+  messageDesc(file_raftchat_v1_room, 14);
 
 /**
  * @generated from message raftchat.v1.UpdateRoomResponse
@@ -880,7 +988,7 @@ export type UpdateRoomResponse = Message<"raftchat.v1.UpdateRoomResponse"> & {
  * Use `create(UpdateRoomResponseSchema)` to create a new message.
  */
 export const UpdateRoomResponseSchema: GenMessage<UpdateRoomResponse> = /*@__PURE__*/
-  messageDesc(file_raftchat_v1_room, 14);
+  messageDesc(file_raftchat_v1_room, 15);
 
 /**
  * @generated from message raftchat.v1.SetRoleRequest
@@ -932,7 +1040,7 @@ export type SetRoleRequest = Message<"raftchat.v1.SetRoleRequest"> & {
  * Use `create(SetRoleRequestSchema)` to create a new message.
  */
 export const SetRoleRequestSchema: GenMessage<SetRoleRequest> = /*@__PURE__*/
-  messageDesc(file_raftchat_v1_room, 15);
+  messageDesc(file_raftchat_v1_room, 16);
 
 /**
  * @generated from message raftchat.v1.SetRoleResponse
@@ -945,7 +1053,147 @@ export type SetRoleResponse = Message<"raftchat.v1.SetRoleResponse"> & {
  * Use `create(SetRoleResponseSchema)` to create a new message.
  */
 export const SetRoleResponseSchema: GenMessage<SetRoleResponse> = /*@__PURE__*/
-  messageDesc(file_raftchat_v1_room, 16);
+  messageDesc(file_raftchat_v1_room, 17);
+
+/**
+ * @generated from message raftchat.v1.RestrictRequest
+ */
+export type RestrictRequest = Message<"raftchat.v1.RestrictRequest"> & {
+  /**
+   * @generated from field: string operation_id = 1;
+   */
+  operationId: string;
+
+  /**
+   * @generated from field: string room_id = 2;
+   */
+  roomId: string;
+
+  /**
+   * The name of the user.
+   *
+   * @generated from field: string user = 3;
+   */
+  user: string;
+
+  /**
+   * MUTE or BAN, also with lift.
+   *
+   * @generated from field: raftchat.v1.RestrictionKind kind = 4;
+   */
+  kind: RestrictionKind;
+
+  /**
+   * From a second to 3,650 days. If it is not set or 0, the restriction lasts
+   * until it is lifted.
+   *
+   * @generated from field: google.protobuf.Duration duration = 5;
+   */
+  duration?: Duration | undefined;
+
+  /**
+   * Plain text that the user sees, at most 1,024 bytes. It may be empty.
+   *
+   * @generated from field: string reason = 6;
+   */
+  reason: string;
+
+  /**
+   * Lift the restriction of this kind, if there is one. duration and reason
+   * must not be set.
+   *
+   * @generated from field: bool lift = 7;
+   */
+  lift: boolean;
+};
+
+/**
+ * Describes the message raftchat.v1.RestrictRequest.
+ * Use `create(RestrictRequestSchema)` to create a new message.
+ */
+export const RestrictRequestSchema: GenMessage<RestrictRequest> = /*@__PURE__*/
+  messageDesc(file_raftchat_v1_room, 18);
+
+/**
+ * @generated from message raftchat.v1.RestrictResponse
+ */
+export type RestrictResponse = Message<"raftchat.v1.RestrictResponse"> & {
+  /**
+   * The user's restriction of this kind after the call. Not set if there is
+   * none.
+   *
+   * @generated from field: raftchat.v1.Restriction restriction = 1;
+   */
+  restriction?: Restriction | undefined;
+};
+
+/**
+ * Describes the message raftchat.v1.RestrictResponse.
+ * Use `create(RestrictResponseSchema)` to create a new message.
+ */
+export const RestrictResponseSchema: GenMessage<RestrictResponse> = /*@__PURE__*/
+  messageDesc(file_raftchat_v1_room, 19);
+
+/**
+ * @generated from message raftchat.v1.ListRestrictionsRequest
+ */
+export type ListRestrictionsRequest = Message<"raftchat.v1.ListRestrictionsRequest"> & {
+  /**
+   * @generated from field: string room_id = 1;
+   */
+  roomId: string;
+
+  /**
+   * @generated from field: int32 page_size = 2;
+   */
+  pageSize: number;
+
+  /**
+   * @generated from field: string page_token = 3;
+   */
+  pageToken: string;
+
+  /**
+   * List only the restrictions of this user.
+   *
+   * @generated from field: string user = 4;
+   */
+  user: string;
+};
+
+/**
+ * Describes the message raftchat.v1.ListRestrictionsRequest.
+ * Use `create(ListRestrictionsRequestSchema)` to create a new message.
+ */
+export const ListRestrictionsRequestSchema: GenMessage<ListRestrictionsRequest> = /*@__PURE__*/
+  messageDesc(file_raftchat_v1_room, 20);
+
+/**
+ * @generated from message raftchat.v1.ListRestrictionsResponse
+ */
+export type ListRestrictionsResponse = Message<"raftchat.v1.ListRestrictionsResponse"> & {
+  /**
+   * In the order that the method describes.
+   *
+   * @generated from field: repeated raftchat.v1.Restriction restrictions = 1;
+   */
+  restrictions: Restriction[];
+
+  /**
+   * See ListAccountsResponse: a page may be short or empty although more pages
+   * follow.
+   *
+   * @generated from field: string next_page_token = 2;
+   */
+  nextPageToken: string;
+};
+
+/**
+ * Describes the message raftchat.v1.ListRestrictionsResponse.
+ * Use `create(ListRestrictionsResponseSchema)` to create a new message.
+ */
+export const ListRestrictionsResponseSchema: GenMessage<ListRestrictionsResponse> = /*@__PURE__*/
+  messageDesc(file_raftchat_v1_room, 21);
 
 /**
  * @generated from message raftchat.v1.DeleteRoomRequest
@@ -974,7 +1222,7 @@ export type DeleteRoomRequest = Message<"raftchat.v1.DeleteRoomRequest"> & {
  * Use `create(DeleteRoomRequestSchema)` to create a new message.
  */
 export const DeleteRoomRequestSchema: GenMessage<DeleteRoomRequest> = /*@__PURE__*/
-  messageDesc(file_raftchat_v1_room, 17);
+  messageDesc(file_raftchat_v1_room, 22);
 
 /**
  * @generated from message raftchat.v1.DeleteRoomResponse
@@ -987,7 +1235,7 @@ export type DeleteRoomResponse = Message<"raftchat.v1.DeleteRoomResponse"> & {
  * Use `create(DeleteRoomResponseSchema)` to create a new message.
  */
 export const DeleteRoomResponseSchema: GenMessage<DeleteRoomResponse> = /*@__PURE__*/
-  messageDesc(file_raftchat_v1_room, 18);
+  messageDesc(file_raftchat_v1_room, 23);
 
 /**
  * @generated from message raftchat.v1.JoinRoomRequest
@@ -1023,7 +1271,7 @@ export type JoinRoomRequest = Message<"raftchat.v1.JoinRoomRequest"> & {
  * Use `create(JoinRoomRequestSchema)` to create a new message.
  */
 export const JoinRoomRequestSchema: GenMessage<JoinRoomRequest> = /*@__PURE__*/
-  messageDesc(file_raftchat_v1_room, 19);
+  messageDesc(file_raftchat_v1_room, 24);
 
 /**
  * @generated from message raftchat.v1.JoinRoomResponse
@@ -1042,7 +1290,7 @@ export type JoinRoomResponse = Message<"raftchat.v1.JoinRoomResponse"> & {
  * Use `create(JoinRoomResponseSchema)` to create a new message.
  */
 export const JoinRoomResponseSchema: GenMessage<JoinRoomResponse> = /*@__PURE__*/
-  messageDesc(file_raftchat_v1_room, 20);
+  messageDesc(file_raftchat_v1_room, 25);
 
 /**
  * @generated from message raftchat.v1.LeaveRoomRequest
@@ -1071,7 +1319,7 @@ export type LeaveRoomRequest = Message<"raftchat.v1.LeaveRoomRequest"> & {
  * Use `create(LeaveRoomRequestSchema)` to create a new message.
  */
 export const LeaveRoomRequestSchema: GenMessage<LeaveRoomRequest> = /*@__PURE__*/
-  messageDesc(file_raftchat_v1_room, 21);
+  messageDesc(file_raftchat_v1_room, 26);
 
 /**
  * @generated from message raftchat.v1.LeaveRoomResponse
@@ -1084,7 +1332,7 @@ export type LeaveRoomResponse = Message<"raftchat.v1.LeaveRoomResponse"> & {
  * Use `create(LeaveRoomResponseSchema)` to create a new message.
  */
 export const LeaveRoomResponseSchema: GenMessage<LeaveRoomResponse> = /*@__PURE__*/
-  messageDesc(file_raftchat_v1_room, 22);
+  messageDesc(file_raftchat_v1_room, 27);
 
 /**
  * @generated from message raftchat.v1.ArchiveRoomRequest
@@ -1113,7 +1361,7 @@ export type ArchiveRoomRequest = Message<"raftchat.v1.ArchiveRoomRequest"> & {
  * Use `create(ArchiveRoomRequestSchema)` to create a new message.
  */
 export const ArchiveRoomRequestSchema: GenMessage<ArchiveRoomRequest> = /*@__PURE__*/
-  messageDesc(file_raftchat_v1_room, 23);
+  messageDesc(file_raftchat_v1_room, 28);
 
 /**
  * @generated from message raftchat.v1.ArchiveRoomResponse
@@ -1126,7 +1374,7 @@ export type ArchiveRoomResponse = Message<"raftchat.v1.ArchiveRoomResponse"> & {
  * Use `create(ArchiveRoomResponseSchema)` to create a new message.
  */
 export const ArchiveRoomResponseSchema: GenMessage<ArchiveRoomResponse> = /*@__PURE__*/
-  messageDesc(file_raftchat_v1_room, 24);
+  messageDesc(file_raftchat_v1_room, 29);
 
 /**
  * @generated from message raftchat.v1.GetUnreadCountRequest
@@ -1139,7 +1387,7 @@ export type GetUnreadCountRequest = Message<"raftchat.v1.GetUnreadCountRequest">
  * Use `create(GetUnreadCountRequestSchema)` to create a new message.
  */
 export const GetUnreadCountRequestSchema: GenMessage<GetUnreadCountRequest> = /*@__PURE__*/
-  messageDesc(file_raftchat_v1_room, 25);
+  messageDesc(file_raftchat_v1_room, 30);
 
 /**
  * @generated from message raftchat.v1.GetUnreadCountResponse
@@ -1158,7 +1406,7 @@ export type GetUnreadCountResponse = Message<"raftchat.v1.GetUnreadCountResponse
  * Use `create(GetUnreadCountResponseSchema)` to create a new message.
  */
 export const GetUnreadCountResponseSchema: GenMessage<GetUnreadCountResponse> = /*@__PURE__*/
-  messageDesc(file_raftchat_v1_room, 26);
+  messageDesc(file_raftchat_v1_room, 31);
 
 /**
  * @generated from message raftchat.v1.ListRoomsRequest
@@ -1200,7 +1448,7 @@ export type ListRoomsRequest = Message<"raftchat.v1.ListRoomsRequest"> & {
  * Use `create(ListRoomsRequestSchema)` to create a new message.
  */
 export const ListRoomsRequestSchema: GenMessage<ListRoomsRequest> = /*@__PURE__*/
-  messageDesc(file_raftchat_v1_room, 27);
+  messageDesc(file_raftchat_v1_room, 32);
 
 /**
  * @generated from message raftchat.v1.ListRoomsResponse
@@ -1237,7 +1485,7 @@ export type ListRoomsResponse = Message<"raftchat.v1.ListRoomsResponse"> & {
  * Use `create(ListRoomsResponseSchema)` to create a new message.
  */
 export const ListRoomsResponseSchema: GenMessage<ListRoomsResponse> = /*@__PURE__*/
-  messageDesc(file_raftchat_v1_room, 28);
+  messageDesc(file_raftchat_v1_room, 33);
 
 /**
  * @generated from message raftchat.v1.SearchRoomsRequest
@@ -1266,7 +1514,7 @@ export type SearchRoomsRequest = Message<"raftchat.v1.SearchRoomsRequest"> & {
  * Use `create(SearchRoomsRequestSchema)` to create a new message.
  */
 export const SearchRoomsRequestSchema: GenMessage<SearchRoomsRequest> = /*@__PURE__*/
-  messageDesc(file_raftchat_v1_room, 29);
+  messageDesc(file_raftchat_v1_room, 34);
 
 /**
  * @generated from message raftchat.v1.SearchRoomsResponse
@@ -1293,7 +1541,7 @@ export type SearchRoomsResponse = Message<"raftchat.v1.SearchRoomsResponse"> & {
  * Use `create(SearchRoomsResponseSchema)` to create a new message.
  */
 export const SearchRoomsResponseSchema: GenMessage<SearchRoomsResponse> = /*@__PURE__*/
-  messageDesc(file_raftchat_v1_room, 30);
+  messageDesc(file_raftchat_v1_room, 35);
 
 /**
  * @generated from message raftchat.v1.ListMembersRequest
@@ -1348,7 +1596,7 @@ export type ListMembersRequest = Message<"raftchat.v1.ListMembersRequest"> & {
  * Use `create(ListMembersRequestSchema)` to create a new message.
  */
 export const ListMembersRequestSchema: GenMessage<ListMembersRequest> = /*@__PURE__*/
-  messageDesc(file_raftchat_v1_room, 31);
+  messageDesc(file_raftchat_v1_room, 36);
 
 /**
  * @generated from message raftchat.v1.ListMembersResponse
@@ -1375,7 +1623,7 @@ export type ListMembersResponse = Message<"raftchat.v1.ListMembersResponse"> & {
  * Use `create(ListMembersResponseSchema)` to create a new message.
  */
 export const ListMembersResponseSchema: GenMessage<ListMembersResponse> = /*@__PURE__*/
-  messageDesc(file_raftchat_v1_room, 32);
+  messageDesc(file_raftchat_v1_room, 37);
 
 /**
  * @generated from message raftchat.v1.ListThreadsRequest
@@ -1412,7 +1660,7 @@ export type ListThreadsRequest = Message<"raftchat.v1.ListThreadsRequest"> & {
  * Use `create(ListThreadsRequestSchema)` to create a new message.
  */
 export const ListThreadsRequestSchema: GenMessage<ListThreadsRequest> = /*@__PURE__*/
-  messageDesc(file_raftchat_v1_room, 33);
+  messageDesc(file_raftchat_v1_room, 38);
 
 /**
  * @generated from message raftchat.v1.ListThreadsResponse
@@ -1439,7 +1687,7 @@ export type ListThreadsResponse = Message<"raftchat.v1.ListThreadsResponse"> & {
  * Use `create(ListThreadsResponseSchema)` to create a new message.
  */
 export const ListThreadsResponseSchema: GenMessage<ListThreadsResponse> = /*@__PURE__*/
-  messageDesc(file_raftchat_v1_room, 34);
+  messageDesc(file_raftchat_v1_room, 39);
 
 /**
  * @generated from message raftchat.v1.UpdateNotificationSettingsRequest
@@ -1478,7 +1726,7 @@ export type UpdateNotificationSettingsRequest = Message<"raftchat.v1.UpdateNotif
  * Use `create(UpdateNotificationSettingsRequestSchema)` to create a new message.
  */
 export const UpdateNotificationSettingsRequestSchema: GenMessage<UpdateNotificationSettingsRequest> = /*@__PURE__*/
-  messageDesc(file_raftchat_v1_room, 35);
+  messageDesc(file_raftchat_v1_room, 40);
 
 /**
  * @generated from message raftchat.v1.UpdateNotificationSettingsResponse
@@ -1497,7 +1745,7 @@ export type UpdateNotificationSettingsResponse = Message<"raftchat.v1.UpdateNoti
  * Use `create(UpdateNotificationSettingsResponseSchema)` to create a new message.
  */
 export const UpdateNotificationSettingsResponseSchema: GenMessage<UpdateNotificationSettingsResponse> = /*@__PURE__*/
-  messageDesc(file_raftchat_v1_room, 36);
+  messageDesc(file_raftchat_v1_room, 41);
 
 /**
  * Member is a user in a room.
@@ -1536,7 +1784,47 @@ export type Member = Message<"raftchat.v1.Member"> & {
  * Use `create(MemberSchema)` to create a new message.
  */
 export const MemberSchema: GenMessage<Member> = /*@__PURE__*/
-  messageDesc(file_raftchat_v1_room, 37);
+  messageDesc(file_raftchat_v1_room, 42);
+
+/**
+ * RestrictionKind is the kind of a Restriction.
+ *
+ * @generated from enum raftchat.v1.RestrictionKind
+ */
+export enum RestrictionKind {
+  /**
+   * @generated from enum value: RESTRICTION_KIND_UNSPECIFIED = 0;
+   */
+  UNSPECIFIED = 0,
+
+  /**
+   * The user keeps the role, but each call that other users would see fails
+   * with MUTED: messages, edits, reactions, pins, signals, invitations, changes
+   * of rooms and of other users' roles, and a new display name, avatar or data.
+   * The user can still read, join, leave, report, block and delete.
+   *
+   * A mute in a room covers its threads. It also freezes the profile while the
+   * user is a member, or regardless of that if an operator has imposed it. A
+   * mute everywhere also prevents new rooms.
+   *
+   * @generated from enum value: RESTRICTION_KIND_MUTE = 1;
+   */
+  MUTE = 1,
+
+  /**
+   * In a room, the role BANNED. Its end lets the user join again, but adds
+   * nobody. Everywhere, a disabled account, whose sessions end.
+   *
+   * @generated from enum value: RESTRICTION_KIND_BAN = 2;
+   */
+  BAN = 2,
+}
+
+/**
+ * Describes the enum raftchat.v1.RestrictionKind.
+ */
+export const RestrictionKindSchema: GenEnum<RestrictionKind> = /*@__PURE__*/
+  enumDesc(file_raftchat_v1_room, 0);
 
 /**
  * NotificationLevel selects the messages that notify a user.
@@ -1580,7 +1868,7 @@ export enum NotificationLevel {
  * Describes the enum raftchat.v1.NotificationLevel.
  */
 export const NotificationLevelSchema: GenEnum<NotificationLevel> = /*@__PURE__*/
-  enumDesc(file_raftchat_v1_room, 0);
+  enumDesc(file_raftchat_v1_room, 1);
 
 /**
  * RoomKind says who can be a member of a room.
@@ -1647,7 +1935,7 @@ export enum RoomKind {
  * Describes the enum raftchat.v1.RoomKind.
  */
 export const RoomKindSchema: GenEnum<RoomKind> = /*@__PURE__*/
-  enumDesc(file_raftchat_v1_room, 1);
+  enumDesc(file_raftchat_v1_room, 2);
 
 /**
  * MemberRole is the role of a user in a room. Each role includes the
@@ -1725,7 +2013,7 @@ export enum MemberRole {
  * Describes the enum raftchat.v1.MemberRole.
  */
 export const MemberRoleSchema: GenEnum<MemberRole> = /*@__PURE__*/
-  enumDesc(file_raftchat_v1_room, 2);
+  enumDesc(file_raftchat_v1_room, 3);
 
 /**
  * RoomService manages rooms and their members. AccountService documents the
@@ -1804,8 +2092,9 @@ export const RoomService: GenService<{
    * UpdateRoom changes the fields of a room that are set in the request.
    *
    * Callers: the owner, and members with the role in Rules.update, by default
-   * moderators. Only the owner can change the rules. A new name for a public
-   * room needs GetSettingsResponse.public_rooms. Only the application can change
+   * moderators. Only the owner can change the rules, but see
+   * Rules.set_slow_mode. A new name for a public room needs
+   * GetSettingsResponse.public_rooms. Only the application can change
    * the data of a room with a key, and an avatar that it has supplied. Except
    * for the owner, a member needs the role in Rules.send, too, to write a new
    * name, display name, topic, avatar or data.
@@ -1959,7 +2248,7 @@ export const RoomService: GenService<{
    *   - BANNED removes a user, who then cannot join or be invited. It also
    *     removes the user's reactions in the room and its threads: from 100
    *     messages immediately, and from the others about a minute later, unless
-   *     the ban has ended by then.
+   *     the ban has ended by then. For a ban with an end, see Restrict.
    *   - READER, MEMBER and MODERATOR change the permissions of a member. A
    *     READER who leaves and joins again is still a READER. Only moderators
    *     can invite such a user, who then joins as a MEMBER.
@@ -2030,6 +2319,54 @@ export const RoomService: GenService<{
     methodKind: "unary";
     input: typeof PreviewChangeRequestSchema;
     output: typeof PreviewChangeResponseSchema;
+  },
+  /**
+   * Restrict mutes or bans a user in a room, for a time or for good, or lifts
+   * that restriction; see Restriction. A second call replaces the restriction
+   * of the same kind. The user receives restriction_changed.
+   *
+   * Only the rank that has imposed a restriction, or a higher rank, can replace
+   * or lift it. The ranks are moderator, owner and operator.
+   *
+   * Callers: moderators of the room, for users with a lower role.
+   *
+   * Reasons:
+   *
+   *   - NO_SUCH_ROOM (NOT_FOUND) also for a thread, NOT_MEMBER
+   *     (PERMISSION_DENIED), NO_SUCH_USER (NOT_FOUND), DIRECT_ROOM
+   *     (FAILED_PRECONDITION), NOT_ACCEPTED (PERMISSION_DENIED) as for SetRole.
+   *   - NOT_ALLOWED (PERMISSION_DENIED) also for the mute of a user who never had
+   *     a role in the room.
+   *   - LIMIT (RESOURCE_EXHAUSTED) if the room has 10,000 restrictions.
+   *   - OPERATION_TOO_OLD (FAILED_PRECONDITION) if the call was delayed, and would
+   *     undo a newer one, or if its restriction would already have ended.
+   *
+   * Retry: safe. The duration of a delayed call counts from the time in its
+   * operation ID.
+   *
+   * @generated from rpc raftchat.v1.RoomService.Restrict
+   */
+  restrict: {
+    methodKind: "unary";
+    input: typeof RestrictRequestSchema;
+    output: typeof RestrictResponseSchema;
+  },
+  /**
+   * ListRestrictions lists the mutes and then the bans that are in force in a
+   * room, each with the oldest account first. An operator's restrictions have
+   * neither a reason nor a moderator here.
+   *
+   * Callers: moderators of the room.
+   *
+   * Reasons: NO_SUCH_ROOM (NOT_FOUND), NOT_MEMBER (PERMISSION_DENIED),
+   * NOT_ALLOWED (PERMISSION_DENIED).
+   *
+   * @generated from rpc raftchat.v1.RoomService.ListRestrictions
+   */
+  listRestrictions: {
+    methodKind: "unary";
+    input: typeof ListRestrictionsRequestSchema;
+    output: typeof ListRestrictionsResponseSchema;
   },
   /**
    * ListRooms lists the active rooms of the caller with their unread counts and

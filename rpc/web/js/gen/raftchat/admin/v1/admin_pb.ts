@@ -15,7 +15,7 @@ import { file_raftchat_v1_message } from "../../v1/message_pb.ts";
 import { file_raftchat_v1_method } from "../../v1/method_pb.ts";
 import type { AccountKind } from "../../v1/profile_pb.ts";
 import { file_raftchat_v1_profile } from "../../v1/profile_pb.ts";
-import type { Expectation, Member, MemberRole, Room } from "../../v1/room_pb.ts";
+import type { Expectation, Member, MemberRole, Restriction, RestrictionKind, Room } from "../../v1/room_pb.ts";
 import { file_raftchat_v1_room } from "../../v1/room_pb.ts";
 import type { Message } from "@bufbuild/protobuf";
 
@@ -23,7 +23,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file raftchat/admin/v1/admin.proto.
  */
 export const file_raftchat_admin_v1_admin: GenFile = /*@__PURE__*/
-  fileDesc("Ch1yYWZ0Y2hhdC9hZG1pbi92MS9hZG1pbi5wcm90bxIRcmFmdGNoYXQuYWRtaW4udjEi0QEKDk1hbmFnZWRBY2NvdW50EiUKB2FjY291bnQYASABKAsyFC5yYWZ0Y2hhdC52MS5BY2NvdW50EhAKCGRpc2FibGVkGAIgASgIEhQKDHN0b3JlZF9ieXRlcxgDIAEoAxIYCgtxdW90YV9ieXRlcxgEIAEoA0gAiAEBEhIKCmZpbGVfYnl0ZXMYBSABKAMSHQoQZmlsZV9xdW90YV9ieXRlcxgGIAEoA0gBiAEBQg4KDF9xdW90YV9ieXRlc0ITChFfZmlsZV9xdW90YV9ieXRlcyL3AQoNTWFuYWdlZFJlcG9ydBIjCgZyZXBvcnQYASABKAsyEy5yYWZ0Y2hhdC52MS5SZXBvcnQSLwoLY3JlYXRlX3RpbWUYAiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEh8KBHJvb20YAyABKAsyES5yYWZ0Y2hhdC52MS5Sb29tEhcKD21lc3NhZ2VfZGVsZXRlZBgEIAEoCBIwCgxyZXNvbHZlX3RpbWUYBSABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEhAKCHJlc29sdmVyGAYgASgJEhIKCnJlc29sdXRpb24YByABKAkiaAoEU2luaxIMCgRuYW1lGAEgASgJEiYKA2xhZxgCIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIqCgdtYXhfbGFnGAMgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uImcKE0xpc3RBY2NvdW50c1JlcXVlc3QSDwoHcGF0dGVybhgBIAEoCRIRCglwYWdlX3NpemUYAiABKAUSEgoKcGFnZV90b2tlbhgDIAEoCRIYChBwcmV2aWV3X2RlbGV0aW9uGAQgASgIIqIBChRMaXN0QWNjb3VudHNSZXNwb25zZRIzCghhY2NvdW50cxgBIAMoCzIhLnJhZnRjaGF0LmFkbWluLnYxLk1hbmFnZWRBY2NvdW50EhcKD25leHRfcGFnZV90b2tlbhgCIAEoCRI8ChBkZWxldGlvbl9wcmV2aWV3GAMgASgLMiIucmFmdGNoYXQuYWRtaW4udjEuRGVsZXRpb25QcmV2aWV3IvIBCg9EZWxldGlvblByZXZpZXcSDwoHZGVsZXRlZBgBIAEoCBIQCghlcmFzYWJsZRgCIAEoCBIUCgxoZWxkX3Jvb21faWQYAyABKAkSHAoUZXJhc3VyZV9oZWxkX3Jvb21faWQYBCABKAkSMgoLb3duZWRfcm9vbXMYPCABKAsyHS5yYWZ0Y2hhdC5hZG1pbi52MS5Sb29tU2FtcGxlEjYKD2FiYW5kb25lZF9yb29tcxg9IAEoCzIdLnJhZnRjaGF0LmFkbWluLnYxLlJvb21TYW1wbGUSHAoUZGVsZXRlZF9kaXJlY3Rfcm9vbXMYPiABKA0iLwoaTGlzdExhcmdlc3RBY2NvdW50c1JlcXVlc3QSEQoJcGFnZV9zaXplGAEgASgFIlIKG0xpc3RMYXJnZXN0QWNjb3VudHNSZXNwb25zZRIzCghhY2NvdW50cxgBIAMoCzIhLnJhZnRjaGF0LmFkbWluLnYxLk1hbmFnZWRBY2NvdW50IosBChRDcmVhdGVBY2NvdW50UmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSDAoEbmFtZRgCIAEoCRImCgRraW5kGAMgASgOMhgucmFmdGNoYXQudjEuQWNjb3VudEtpbmQSFQoIcGFzc3dvcmQYBCABKAlCA4ABARIQCghvcGVyYXRvchgFIAEoCCJLChVDcmVhdGVBY2NvdW50UmVzcG9uc2USMgoHYWNjb3VudBgBIAEoCzIhLnJhZnRjaGF0LmFkbWluLnYxLk1hbmFnZWRBY2NvdW50IrUCChRVcGRhdGVBY2NvdW50UmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSDAoEdXNlchgCIAEoCRImCgRraW5kGAMgASgOMhgucmFmdGNoYXQudjEuQWNjb3VudEtpbmQSFQoIcGFzc3dvcmQYBCABKAlCA4ABARIVCghvcGVyYXRvchgFIAEoCEgAiAEBEhUKCGRpc2FibGVkGAYgASgISAGIAQESFAoMZW5kX3Nlc3Npb25zGAcgASgIEhgKC3F1b3RhX2J5dGVzGAggASgDSAKIAQESHQoQZmlsZV9xdW90YV9ieXRlcxgJIAEoA0gDiAEBQgsKCV9vcGVyYXRvckILCglfZGlzYWJsZWRCDgoMX3F1b3RhX2J5dGVzQhMKEV9maWxlX3F1b3RhX2J5dGVzIlwKFVVwZGF0ZUFjY291bnRSZXNwb25zZRIyCgdhY2NvdW50GAEgASgLMiEucmFmdGNoYXQuYWRtaW4udjEuTWFuYWdlZEFjY291bnQSDwoHY3JlYXRlZBgCIAEoCCIxChJDcmVhdGVUb2tlblJlcXVlc3QSDAoEdXNlchgBIAEoCRINCgVsYWJlbBgCIAEoCSIpChNDcmVhdGVUb2tlblJlc3BvbnNlEhIKBXRva2VuGAEgASgJQgOAAQEiSQoURGVsZXRlQWNjb3VudFJlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEgwKBHVzZXIYAiABKAkSDQoFZXJhc2UYAyABKAgiFwoVRGVsZXRlQWNjb3VudFJlc3BvbnNlIjgKElJlbGVhc2VOYW1lUmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSDAoEbmFtZRgCIAEoCSIVChNSZWxlYXNlTmFtZVJlc3BvbnNlImwKEExpc3RSb29tc1JlcXVlc3QSDwoHcGF0dGVybhgBIAEoCRIRCglwYWdlX3NpemUYAiABKAUSEgoKcGFnZV90b2tlbhgDIAEoCRIMCgR1c2VyGAQgASgJEhIKCmxlZ2FsX2hvbGQYBSABKAgiTgoRTGlzdFJvb21zUmVzcG9uc2USIAoFcm9vbXMYASADKAsyES5yYWZ0Y2hhdC52MS5Sb29tEhcKD25leHRfcGFnZV90b2tlbhgCIAEoCSJzChJMaXN0TWVtYmVyc1JlcXVlc3QSDwoHcm9vbV9pZBgBIAEoCRIRCglwYWdlX3NpemUYAiABKAUSEgoKcGFnZV90b2tlbhgDIAEoCRIlCgRyb2xlGAQgASgOMhcucmFmdGNoYXQudjEuTWVtYmVyUm9sZSJUChNMaXN0TWVtYmVyc1Jlc3BvbnNlEiQKB21lbWJlcnMYASADKAsyEy5yYWZ0Y2hhdC52MS5NZW1iZXISFwoPbmV4dF9wYWdlX3Rva2VuGAIgASgJIqkBCg5TZXRSb2xlUmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSDwoHcm9vbV9pZBgCIAEoCRIMCgR1c2VyGAMgASgJEiUKBHJvbGUYBCABKA4yFy5yYWZ0Y2hhdC52MS5NZW1iZXJSb2xlEg8KB2VuZF9iYW4YBSABKAgSKgoIZXhwZWN0ZWQYPCABKAsyGC5yYWZ0Y2hhdC52MS5FeHBlY3RhdGlvbiIRCg9TZXRSb2xlUmVzcG9uc2UiwgEKF1NldFJlY29yZEtlZXBpbmdSZXF1ZXN0EhQKDG9wZXJhdGlvbl9pZBgBIAEoCRIPCgdyb29tX2lkGAIgASgJEhoKDWtlZXBfdmVyc2lvbnMYAyABKAhIAIgBARIXCgpsZWdhbF9ob2xkGAQgASgISAGIAQESKgoIZXhwZWN0ZWQYPCABKAsyGC5yYWZ0Y2hhdC52MS5FeHBlY3RhdGlvbkIQCg5fa2VlcF92ZXJzaW9uc0INCgtfbGVnYWxfaG9sZCI7ChhTZXRSZWNvcmRLZWVwaW5nUmVzcG9uc2USHwoEcm9vbRgBIAEoCzIRLnJhZnRjaGF0LnYxLlJvb20iZgoRRGVsZXRlUm9vbVJlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEg8KB3Jvb21faWQYAiABKAkSKgoIZXhwZWN0ZWQYPCABKAsyGC5yYWZ0Y2hhdC52MS5FeHBlY3RhdGlvbiIUChJEZWxldGVSb29tUmVzcG9uc2UiKgoKUm9vbVNhbXBsZRINCgVjb3VudBgBIAEoDRINCgVuYW1lcxgCIAMoCSLeAQoUUHJldmlld0NoYW5nZVJlcXVlc3QSNQoIc2V0X3JvbGUYASABKAsyIS5yYWZ0Y2hhdC5hZG1pbi52MS5TZXRSb2xlUmVxdWVzdEgAEkgKEnNldF9yZWNvcmRfa2VlcGluZxgCIAEoCzIqLnJhZnRjaGF0LmFkbWluLnYxLlNldFJlY29yZEtlZXBpbmdSZXF1ZXN0SAASOwoLZGVsZXRlX3Jvb20YAyABKAsyJC5yYWZ0Y2hhdC5hZG1pbi52MS5EZWxldGVSb29tUmVxdWVzdEgAQggKBmNoYW5nZSJ7ChVQcmV2aWV3Q2hhbmdlUmVzcG9uc2USKgoIZXhwZWN0ZWQYASABKAsyGC5yYWZ0Y2hhdC52MS5FeHBlY3RhdGlvbhIVCg1pbnZpdGVkX3VzZXJzGAIgAygJEh8KBHJvb20YAyABKAsyES5yYWZ0Y2hhdC52MS5Sb29tImsKFURlbGV0ZU1lc3NhZ2VzUmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSDwoHcm9vbV9pZBgCIAEoCRIMCgRzZXFzGAMgAygEEh0KFWVyYXNlX2RlbGV0ZWRfc2VuZGVycxgEIAEoCCIYChZEZWxldGVNZXNzYWdlc1Jlc3BvbnNlIk0KEkxpc3RSZXBvcnRzUmVxdWVzdBIRCglwYWdlX3NpemUYASABKAUSEgoKcGFnZV90b2tlbhgCIAEoCRIQCghyZXNvbHZlZBgDIAEoCCJhChNMaXN0UmVwb3J0c1Jlc3BvbnNlEjEKB3JlcG9ydHMYASADKAsyIC5yYWZ0Y2hhdC5hZG1pbi52MS5NYW5hZ2VkUmVwb3J0EhcKD25leHRfcGFnZV90b2tlbhgCIAEoCSJ/ChRSZXNvbHZlUmVwb3J0UmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSEQoJcmVwb3J0X2lkGAIgASgJEhIKCnJlc29sdXRpb24YAyABKAkSKgoIZXhwZWN0ZWQYPCABKAsyGC5yYWZ0Y2hhdC52MS5FeHBlY3RhdGlvbiIXChVSZXNvbHZlUmVwb3J0UmVzcG9uc2UiFAoSR2V0U2V0dGluZ3NSZXF1ZXN0IoYBChNHZXRTZXR0aW5nc1Jlc3BvbnNlEicKCHNldHRpbmdzGAEgASgLMhUucmFmdGNoYXQudjEuU2V0dGluZ3MSMAoNYmFja3VwX3dpbmRvdxgCIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIUCgxzdG9yZXNfZmlsZXMYAyABKAgijAUKFVVwZGF0ZVNldHRpbmdzUmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSLgoLZWRpdF93aW5kb3cYAiABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SMAoNZGVsZXRlX3dpbmRvdxgDIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIsCglyZXRlbnRpb24YBCABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SGwoOZ3Vlc3RzX2FsbG93ZWQYBSABKAhIAIgBARIgChNyZWdpc3RyYXRpb25fY2xvc2VkGAYgASgISAGIAQESJQoYbG9uZ2VyX3JldGVudGlvbl9hbGxvd2VkGAcgASgISAKIAQESGAoLcXVvdGFfYnl0ZXMYCCABKANIA4gBARIbCg5tYXhfZmlsZV9ieXRlcxgJIAEoA0gEiAEBEh0KEGZpbGVfcXVvdGFfYnl0ZXMYCiABKANIBYgBARIjChZndWVzdF9maWxlX3F1b3RhX2J5dGVzGAsgASgDSAaIAQESMAoNYmFja3VwX3dpbmRvdxgMIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIfChdjb25maXJtX2JhY2t1cF9kZWxldGlvbhgNIAEoCEIRCg9fZ3Vlc3RzX2FsbG93ZWRCFgoUX3JlZ2lzdHJhdGlvbl9jbG9zZWRCGwoZX2xvbmdlcl9yZXRlbnRpb25fYWxsb3dlZEIOCgxfcXVvdGFfYnl0ZXNCEQoPX21heF9maWxlX2J5dGVzQhMKEV9maWxlX3F1b3RhX2J5dGVzQhkKF19ndWVzdF9maWxlX3F1b3RhX2J5dGVzInMKFlVwZGF0ZVNldHRpbmdzUmVzcG9uc2USJwoIc2V0dGluZ3MYASABKAsyFS5yYWZ0Y2hhdC52MS5TZXR0aW5ncxIwCg1iYWNrdXBfd2luZG93GAIgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uIhIKEExpc3RTaW5rc1JlcXVlc3QiOwoRTGlzdFNpbmtzUmVzcG9uc2USJgoFc2lua3MYASADKAsyFy5yYWZ0Y2hhdC5hZG1pbi52MS5TaW5rMuAPCgxBZG1pblNlcnZpY2USZgoMTGlzdEFjY291bnRzEiYucmFmdGNoYXQuYWRtaW4udjEuTGlzdEFjY291bnRzUmVxdWVzdBonLnJhZnRjaGF0LmFkbWluLnYxLkxpc3RBY2NvdW50c1Jlc3BvbnNlIgWI4f0GARJ7ChNMaXN0TGFyZ2VzdEFjY291bnRzEi0ucmFmdGNoYXQuYWRtaW4udjEuTGlzdExhcmdlc3RBY2NvdW50c1JlcXVlc3QaLi5yYWZ0Y2hhdC5hZG1pbi52MS5MaXN0TGFyZ2VzdEFjY291bnRzUmVzcG9uc2UiBYjh/QYBEmkKDUNyZWF0ZUFjY291bnQSJy5yYWZ0Y2hhdC5hZG1pbi52MS5DcmVhdGVBY2NvdW50UmVxdWVzdBooLnJhZnRjaGF0LmFkbWluLnYxLkNyZWF0ZUFjY291bnRSZXNwb25zZSIFiOH9BgMSbgoNVXBkYXRlQWNjb3VudBInLnJhZnRjaGF0LmFkbWluLnYxLlVwZGF0ZUFjY291bnRSZXF1ZXN0GigucmFmdGNoYXQuYWRtaW4udjEuVXBkYXRlQWNjb3VudFJlc3BvbnNlIgqI4f0GA5Dh/QYBEmMKC0NyZWF0ZVRva2VuEiUucmFmdGNoYXQuYWRtaW4udjEuQ3JlYXRlVG9rZW5SZXF1ZXN0GiYucmFmdGNoYXQuYWRtaW4udjEuQ3JlYXRlVG9rZW5SZXNwb25zZSIFiOH9BgMSaQoNRGVsZXRlQWNjb3VudBInLnJhZnRjaGF0LmFkbWluLnYxLkRlbGV0ZUFjY291bnRSZXF1ZXN0GigucmFmdGNoYXQuYWRtaW4udjEuRGVsZXRlQWNjb3VudFJlc3BvbnNlIgWI4f0GAxJjCgtSZWxlYXNlTmFtZRIlLnJhZnRjaGF0LmFkbWluLnYxLlJlbGVhc2VOYW1lUmVxdWVzdBomLnJhZnRjaGF0LmFkbWluLnYxLlJlbGVhc2VOYW1lUmVzcG9uc2UiBYjh/QYDEl0KCUxpc3RSb29tcxIjLnJhZnRjaGF0LmFkbWluLnYxLkxpc3RSb29tc1JlcXVlc3QaJC5yYWZ0Y2hhdC5hZG1pbi52MS5MaXN0Um9vbXNSZXNwb25zZSIFiOH9BgESYwoLTGlzdE1lbWJlcnMSJS5yYWZ0Y2hhdC5hZG1pbi52MS5MaXN0TWVtYmVyc1JlcXVlc3QaJi5yYWZ0Y2hhdC5hZG1pbi52MS5MaXN0TWVtYmVyc1Jlc3BvbnNlIgWI4f0GARJcCgdTZXRSb2xlEiEucmFmdGNoYXQuYWRtaW4udjEuU2V0Um9sZVJlcXVlc3QaIi5yYWZ0Y2hhdC5hZG1pbi52MS5TZXRSb2xlUmVzcG9uc2UiCojh/QYDkOH9BgESdwoQU2V0UmVjb3JkS2VlcGluZxIqLnJhZnRjaGF0LmFkbWluLnYxLlNldFJlY29yZEtlZXBpbmdSZXF1ZXN0GisucmFmdGNoYXQuYWRtaW4udjEuU2V0UmVjb3JkS2VlcGluZ1Jlc3BvbnNlIgqI4f0GA5Dh/QYBEmAKCkRlbGV0ZVJvb20SJC5yYWZ0Y2hhdC5hZG1pbi52MS5EZWxldGVSb29tUmVxdWVzdBolLnJhZnRjaGF0LmFkbWluLnYxLkRlbGV0ZVJvb21SZXNwb25zZSIFiOH9BgMSaQoNUHJldmlld0NoYW5nZRInLnJhZnRjaGF0LmFkbWluLnYxLlByZXZpZXdDaGFuZ2VSZXF1ZXN0GigucmFmdGNoYXQuYWRtaW4udjEuUHJldmlld0NoYW5nZVJlc3BvbnNlIgWI4f0GARJsCg5EZWxldGVNZXNzYWdlcxIoLnJhZnRjaGF0LmFkbWluLnYxLkRlbGV0ZU1lc3NhZ2VzUmVxdWVzdBopLnJhZnRjaGF0LmFkbWluLnYxLkRlbGV0ZU1lc3NhZ2VzUmVzcG9uc2UiBYjh/QYDEmMKC0xpc3RSZXBvcnRzEiUucmFmdGNoYXQuYWRtaW4udjEuTGlzdFJlcG9ydHNSZXF1ZXN0GiYucmFmdGNoYXQuYWRtaW4udjEuTGlzdFJlcG9ydHNSZXNwb25zZSIFiOH9BgESaQoNUmVzb2x2ZVJlcG9ydBInLnJhZnRjaGF0LmFkbWluLnYxLlJlc29sdmVSZXBvcnRSZXF1ZXN0GigucmFmdGNoYXQuYWRtaW4udjEuUmVzb2x2ZVJlcG9ydFJlc3BvbnNlIgWI4f0GAxJjCgtHZXRTZXR0aW5ncxIlLnJhZnRjaGF0LmFkbWluLnYxLkdldFNldHRpbmdzUmVxdWVzdBomLnJhZnRjaGF0LmFkbWluLnYxLkdldFNldHRpbmdzUmVzcG9uc2UiBYjh/QYBEnEKDlVwZGF0ZVNldHRpbmdzEigucmFmdGNoYXQuYWRtaW4udjEuVXBkYXRlU2V0dGluZ3NSZXF1ZXN0GikucmFmdGNoYXQuYWRtaW4udjEuVXBkYXRlU2V0dGluZ3NSZXNwb25zZSIKiOH9BgOQ4f0GARJdCglMaXN0U2lua3MSIy5yYWZ0Y2hhdC5hZG1pbi52MS5MaXN0U2lua3NSZXF1ZXN0GiQucmFmdGNoYXQuYWRtaW4udjEuTGlzdFNpbmtzUmVzcG9uc2UiBYjh/QYBQiZaJGV4YW1wbGUuY29tL2NoYXQvcnBjL2FkbWlucGI7YWRtaW5wYmIGcHJvdG8z", [file_google_protobuf_duration, file_google_protobuf_timestamp, file_raftchat_v1_account, file_raftchat_v1_cluster, file_raftchat_v1_message, file_raftchat_v1_method, file_raftchat_v1_profile, file_raftchat_v1_room]);
+  fileDesc("Ch1yYWZ0Y2hhdC9hZG1pbi92MS9hZG1pbi5wcm90bxIRcmFmdGNoYXQuYWRtaW4udjEi0QEKDk1hbmFnZWRBY2NvdW50EiUKB2FjY291bnQYASABKAsyFC5yYWZ0Y2hhdC52MS5BY2NvdW50EhAKCGRpc2FibGVkGAIgASgIEhQKDHN0b3JlZF9ieXRlcxgDIAEoAxIYCgtxdW90YV9ieXRlcxgEIAEoA0gAiAEBEhIKCmZpbGVfYnl0ZXMYBSABKAMSHQoQZmlsZV9xdW90YV9ieXRlcxgGIAEoA0gBiAEBQg4KDF9xdW90YV9ieXRlc0ITChFfZmlsZV9xdW90YV9ieXRlcyL3AQoNTWFuYWdlZFJlcG9ydBIjCgZyZXBvcnQYASABKAsyEy5yYWZ0Y2hhdC52MS5SZXBvcnQSLwoLY3JlYXRlX3RpbWUYAiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEh8KBHJvb20YAyABKAsyES5yYWZ0Y2hhdC52MS5Sb29tEhcKD21lc3NhZ2VfZGVsZXRlZBgEIAEoCBIwCgxyZXNvbHZlX3RpbWUYBSABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEhAKCHJlc29sdmVyGAYgASgJEhIKCnJlc29sdXRpb24YByABKAkiaAoEU2luaxIMCgRuYW1lGAEgASgJEiYKA2xhZxgCIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIqCgdtYXhfbGFnGAMgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uImcKE0xpc3RBY2NvdW50c1JlcXVlc3QSDwoHcGF0dGVybhgBIAEoCRIRCglwYWdlX3NpemUYAiABKAUSEgoKcGFnZV90b2tlbhgDIAEoCRIYChBwcmV2aWV3X2RlbGV0aW9uGAQgASgIIqIBChRMaXN0QWNjb3VudHNSZXNwb25zZRIzCghhY2NvdW50cxgBIAMoCzIhLnJhZnRjaGF0LmFkbWluLnYxLk1hbmFnZWRBY2NvdW50EhcKD25leHRfcGFnZV90b2tlbhgCIAEoCRI8ChBkZWxldGlvbl9wcmV2aWV3GAMgASgLMiIucmFmdGNoYXQuYWRtaW4udjEuRGVsZXRpb25QcmV2aWV3IvIBCg9EZWxldGlvblByZXZpZXcSDwoHZGVsZXRlZBgBIAEoCBIQCghlcmFzYWJsZRgCIAEoCBIUCgxoZWxkX3Jvb21faWQYAyABKAkSHAoUZXJhc3VyZV9oZWxkX3Jvb21faWQYBCABKAkSMgoLb3duZWRfcm9vbXMYPCABKAsyHS5yYWZ0Y2hhdC5hZG1pbi52MS5Sb29tU2FtcGxlEjYKD2FiYW5kb25lZF9yb29tcxg9IAEoCzIdLnJhZnRjaGF0LmFkbWluLnYxLlJvb21TYW1wbGUSHAoUZGVsZXRlZF9kaXJlY3Rfcm9vbXMYPiABKA0iLwoaTGlzdExhcmdlc3RBY2NvdW50c1JlcXVlc3QSEQoJcGFnZV9zaXplGAEgASgFIlIKG0xpc3RMYXJnZXN0QWNjb3VudHNSZXNwb25zZRIzCghhY2NvdW50cxgBIAMoCzIhLnJhZnRjaGF0LmFkbWluLnYxLk1hbmFnZWRBY2NvdW50IosBChRDcmVhdGVBY2NvdW50UmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSDAoEbmFtZRgCIAEoCRImCgRraW5kGAMgASgOMhgucmFmdGNoYXQudjEuQWNjb3VudEtpbmQSFQoIcGFzc3dvcmQYBCABKAlCA4ABARIQCghvcGVyYXRvchgFIAEoCCJLChVDcmVhdGVBY2NvdW50UmVzcG9uc2USMgoHYWNjb3VudBgBIAEoCzIhLnJhZnRjaGF0LmFkbWluLnYxLk1hbmFnZWRBY2NvdW50IrUCChRVcGRhdGVBY2NvdW50UmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSDAoEdXNlchgCIAEoCRImCgRraW5kGAMgASgOMhgucmFmdGNoYXQudjEuQWNjb3VudEtpbmQSFQoIcGFzc3dvcmQYBCABKAlCA4ABARIVCghvcGVyYXRvchgFIAEoCEgAiAEBEhUKCGRpc2FibGVkGAYgASgISAGIAQESFAoMZW5kX3Nlc3Npb25zGAcgASgIEhgKC3F1b3RhX2J5dGVzGAggASgDSAKIAQESHQoQZmlsZV9xdW90YV9ieXRlcxgJIAEoA0gDiAEBQgsKCV9vcGVyYXRvckILCglfZGlzYWJsZWRCDgoMX3F1b3RhX2J5dGVzQhMKEV9maWxlX3F1b3RhX2J5dGVzIlwKFVVwZGF0ZUFjY291bnRSZXNwb25zZRIyCgdhY2NvdW50GAEgASgLMiEucmFmdGNoYXQuYWRtaW4udjEuTWFuYWdlZEFjY291bnQSDwoHY3JlYXRlZBgCIAEoCCIxChJDcmVhdGVUb2tlblJlcXVlc3QSDAoEdXNlchgBIAEoCRINCgVsYWJlbBgCIAEoCSIpChNDcmVhdGVUb2tlblJlc3BvbnNlEhIKBXRva2VuGAEgASgJQgOAAQEiSQoURGVsZXRlQWNjb3VudFJlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEgwKBHVzZXIYAiABKAkSDQoFZXJhc2UYAyABKAgiFwoVRGVsZXRlQWNjb3VudFJlc3BvbnNlIjgKElJlbGVhc2VOYW1lUmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSDAoEbmFtZRgCIAEoCSIVChNSZWxlYXNlTmFtZVJlc3BvbnNlImwKEExpc3RSb29tc1JlcXVlc3QSDwoHcGF0dGVybhgBIAEoCRIRCglwYWdlX3NpemUYAiABKAUSEgoKcGFnZV90b2tlbhgDIAEoCRIMCgR1c2VyGAQgASgJEhIKCmxlZ2FsX2hvbGQYBSABKAgiTgoRTGlzdFJvb21zUmVzcG9uc2USIAoFcm9vbXMYASADKAsyES5yYWZ0Y2hhdC52MS5Sb29tEhcKD25leHRfcGFnZV90b2tlbhgCIAEoCSJzChJMaXN0TWVtYmVyc1JlcXVlc3QSDwoHcm9vbV9pZBgBIAEoCRIRCglwYWdlX3NpemUYAiABKAUSEgoKcGFnZV90b2tlbhgDIAEoCRIlCgRyb2xlGAQgASgOMhcucmFmdGNoYXQudjEuTWVtYmVyUm9sZSJUChNMaXN0TWVtYmVyc1Jlc3BvbnNlEiQKB21lbWJlcnMYASADKAsyEy5yYWZ0Y2hhdC52MS5NZW1iZXISFwoPbmV4dF9wYWdlX3Rva2VuGAIgASgJIqkBCg5TZXRSb2xlUmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSDwoHcm9vbV9pZBgCIAEoCRIMCgR1c2VyGAMgASgJEiUKBHJvbGUYBCABKA4yFy5yYWZ0Y2hhdC52MS5NZW1iZXJSb2xlEg8KB2VuZF9iYW4YBSABKAgSKgoIZXhwZWN0ZWQYPCABKAsyGC5yYWZ0Y2hhdC52MS5FeHBlY3RhdGlvbiIRCg9TZXRSb2xlUmVzcG9uc2Ui0QEKD1Jlc3RyaWN0UmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSDwoHcm9vbV9pZBgCIAEoCRIMCgR1c2VyGAMgASgJEioKBGtpbmQYBCABKA4yHC5yYWZ0Y2hhdC52MS5SZXN0cmljdGlvbktpbmQSKwoIZHVyYXRpb24YBSABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SDgoGcmVhc29uGAYgASgJEgwKBGxpZnQYByABKAgSEgoKZXZlcnl3aGVyZRgIIAEoCCJBChBSZXN0cmljdFJlc3BvbnNlEi0KC3Jlc3RyaWN0aW9uGAEgASgLMhgucmFmdGNoYXQudjEuUmVzdHJpY3Rpb24iXwoXTGlzdFJlc3RyaWN0aW9uc1JlcXVlc3QSDwoHcm9vbV9pZBgBIAEoCRIRCglwYWdlX3NpemUYAiABKAUSEgoKcGFnZV90b2tlbhgDIAEoCRIMCgR1c2VyGAQgASgJIoUBChhMaXN0UmVzdHJpY3Rpb25zUmVzcG9uc2USLgoMcmVzdHJpY3Rpb25zGAEgAygLMhgucmFmdGNoYXQudjEuUmVzdHJpY3Rpb24SFwoPbmV4dF9wYWdlX3Rva2VuGAIgASgJEiAKBXJvb21zGAMgAygLMhEucmFmdGNoYXQudjEuUm9vbSLCAQoXU2V0UmVjb3JkS2VlcGluZ1JlcXVlc3QSFAoMb3BlcmF0aW9uX2lkGAEgASgJEg8KB3Jvb21faWQYAiABKAkSGgoNa2VlcF92ZXJzaW9ucxgDIAEoCEgAiAEBEhcKCmxlZ2FsX2hvbGQYBCABKAhIAYgBARIqCghleHBlY3RlZBg8IAEoCzIYLnJhZnRjaGF0LnYxLkV4cGVjdGF0aW9uQhAKDl9rZWVwX3ZlcnNpb25zQg0KC19sZWdhbF9ob2xkIjsKGFNldFJlY29yZEtlZXBpbmdSZXNwb25zZRIfCgRyb29tGAEgASgLMhEucmFmdGNoYXQudjEuUm9vbSJmChFEZWxldGVSb29tUmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSDwoHcm9vbV9pZBgCIAEoCRIqCghleHBlY3RlZBg8IAEoCzIYLnJhZnRjaGF0LnYxLkV4cGVjdGF0aW9uIhQKEkRlbGV0ZVJvb21SZXNwb25zZSIqCgpSb29tU2FtcGxlEg0KBWNvdW50GAEgASgNEg0KBW5hbWVzGAIgAygJIt4BChRQcmV2aWV3Q2hhbmdlUmVxdWVzdBI1CghzZXRfcm9sZRgBIAEoCzIhLnJhZnRjaGF0LmFkbWluLnYxLlNldFJvbGVSZXF1ZXN0SAASSAoSc2V0X3JlY29yZF9rZWVwaW5nGAIgASgLMioucmFmdGNoYXQuYWRtaW4udjEuU2V0UmVjb3JkS2VlcGluZ1JlcXVlc3RIABI7CgtkZWxldGVfcm9vbRgDIAEoCzIkLnJhZnRjaGF0LmFkbWluLnYxLkRlbGV0ZVJvb21SZXF1ZXN0SABCCAoGY2hhbmdlInsKFVByZXZpZXdDaGFuZ2VSZXNwb25zZRIqCghleHBlY3RlZBgBIAEoCzIYLnJhZnRjaGF0LnYxLkV4cGVjdGF0aW9uEhUKDWludml0ZWRfdXNlcnMYAiADKAkSHwoEcm9vbRgDIAEoCzIRLnJhZnRjaGF0LnYxLlJvb20ipQEKFURlbGV0ZU1lc3NhZ2VzUmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSDwoHcm9vbV9pZBgCIAEoCRIMCgRzZXFzGAMgAygEEh0KFWVyYXNlX2RlbGV0ZWRfc2VuZGVycxgEIAEoCBIMCgR1c2VyGEYgASgJEioKB21heF9hZ2UYRyABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24iKQoWRGVsZXRlTWVzc2FnZXNSZXNwb25zZRIPCgdkZWxldGVkGEYgASgNIk0KEkxpc3RSZXBvcnRzUmVxdWVzdBIRCglwYWdlX3NpemUYASABKAUSEgoKcGFnZV90b2tlbhgCIAEoCRIQCghyZXNvbHZlZBgDIAEoCCJhChNMaXN0UmVwb3J0c1Jlc3BvbnNlEjEKB3JlcG9ydHMYASADKAsyIC5yYWZ0Y2hhdC5hZG1pbi52MS5NYW5hZ2VkUmVwb3J0EhcKD25leHRfcGFnZV90b2tlbhgCIAEoCSJ/ChRSZXNvbHZlUmVwb3J0UmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSEQoJcmVwb3J0X2lkGAIgASgJEhIKCnJlc29sdXRpb24YAyABKAkSKgoIZXhwZWN0ZWQYPCABKAsyGC5yYWZ0Y2hhdC52MS5FeHBlY3RhdGlvbiIXChVSZXNvbHZlUmVwb3J0UmVzcG9uc2UiFAoSR2V0U2V0dGluZ3NSZXF1ZXN0IoYBChNHZXRTZXR0aW5nc1Jlc3BvbnNlEicKCHNldHRpbmdzGAEgASgLMhUucmFmdGNoYXQudjEuU2V0dGluZ3MSMAoNYmFja3VwX3dpbmRvdxgCIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIUCgxzdG9yZXNfZmlsZXMYAyABKAgijAUKFVVwZGF0ZVNldHRpbmdzUmVxdWVzdBIUCgxvcGVyYXRpb25faWQYASABKAkSLgoLZWRpdF93aW5kb3cYAiABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SMAoNZGVsZXRlX3dpbmRvdxgDIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIsCglyZXRlbnRpb24YBCABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SGwoOZ3Vlc3RzX2FsbG93ZWQYBSABKAhIAIgBARIgChNyZWdpc3RyYXRpb25fY2xvc2VkGAYgASgISAGIAQESJQoYbG9uZ2VyX3JldGVudGlvbl9hbGxvd2VkGAcgASgISAKIAQESGAoLcXVvdGFfYnl0ZXMYCCABKANIA4gBARIbCg5tYXhfZmlsZV9ieXRlcxgJIAEoA0gEiAEBEh0KEGZpbGVfcXVvdGFfYnl0ZXMYCiABKANIBYgBARIjChZndWVzdF9maWxlX3F1b3RhX2J5dGVzGAsgASgDSAaIAQESMAoNYmFja3VwX3dpbmRvdxgMIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIfChdjb25maXJtX2JhY2t1cF9kZWxldGlvbhgNIAEoCEIRCg9fZ3Vlc3RzX2FsbG93ZWRCFgoUX3JlZ2lzdHJhdGlvbl9jbG9zZWRCGwoZX2xvbmdlcl9yZXRlbnRpb25fYWxsb3dlZEIOCgxfcXVvdGFfYnl0ZXNCEQoPX21heF9maWxlX2J5dGVzQhMKEV9maWxlX3F1b3RhX2J5dGVzQhkKF19ndWVzdF9maWxlX3F1b3RhX2J5dGVzInMKFlVwZGF0ZVNldHRpbmdzUmVzcG9uc2USJwoIc2V0dGluZ3MYASABKAsyFS5yYWZ0Y2hhdC52MS5TZXR0aW5ncxIwCg1iYWNrdXBfd2luZG93GAIgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uIhIKEExpc3RTaW5rc1JlcXVlc3QiOwoRTGlzdFNpbmtzUmVzcG9uc2USJgoFc2lua3MYASADKAsyFy5yYWZ0Y2hhdC5hZG1pbi52MS5TaW5rMrARCgxBZG1pblNlcnZpY2USZgoMTGlzdEFjY291bnRzEiYucmFmdGNoYXQuYWRtaW4udjEuTGlzdEFjY291bnRzUmVxdWVzdBonLnJhZnRjaGF0LmFkbWluLnYxLkxpc3RBY2NvdW50c1Jlc3BvbnNlIgWI4f0GARJ7ChNMaXN0TGFyZ2VzdEFjY291bnRzEi0ucmFmdGNoYXQuYWRtaW4udjEuTGlzdExhcmdlc3RBY2NvdW50c1JlcXVlc3QaLi5yYWZ0Y2hhdC5hZG1pbi52MS5MaXN0TGFyZ2VzdEFjY291bnRzUmVzcG9uc2UiBYjh/QYBEmkKDUNyZWF0ZUFjY291bnQSJy5yYWZ0Y2hhdC5hZG1pbi52MS5DcmVhdGVBY2NvdW50UmVxdWVzdBooLnJhZnRjaGF0LmFkbWluLnYxLkNyZWF0ZUFjY291bnRSZXNwb25zZSIFiOH9BgMSbgoNVXBkYXRlQWNjb3VudBInLnJhZnRjaGF0LmFkbWluLnYxLlVwZGF0ZUFjY291bnRSZXF1ZXN0GigucmFmdGNoYXQuYWRtaW4udjEuVXBkYXRlQWNjb3VudFJlc3BvbnNlIgqI4f0GA5Dh/QYBEmMKC0NyZWF0ZVRva2VuEiUucmFmdGNoYXQuYWRtaW4udjEuQ3JlYXRlVG9rZW5SZXF1ZXN0GiYucmFmdGNoYXQuYWRtaW4udjEuQ3JlYXRlVG9rZW5SZXNwb25zZSIFiOH9BgMSaQoNRGVsZXRlQWNjb3VudBInLnJhZnRjaGF0LmFkbWluLnYxLkRlbGV0ZUFjY291bnRSZXF1ZXN0GigucmFmdGNoYXQuYWRtaW4udjEuRGVsZXRlQWNjb3VudFJlc3BvbnNlIgWI4f0GAxJjCgtSZWxlYXNlTmFtZRIlLnJhZnRjaGF0LmFkbWluLnYxLlJlbGVhc2VOYW1lUmVxdWVzdBomLnJhZnRjaGF0LmFkbWluLnYxLlJlbGVhc2VOYW1lUmVzcG9uc2UiBYjh/QYDEl0KCUxpc3RSb29tcxIjLnJhZnRjaGF0LmFkbWluLnYxLkxpc3RSb29tc1JlcXVlc3QaJC5yYWZ0Y2hhdC5hZG1pbi52MS5MaXN0Um9vbXNSZXNwb25zZSIFiOH9BgESYwoLTGlzdE1lbWJlcnMSJS5yYWZ0Y2hhdC5hZG1pbi52MS5MaXN0TWVtYmVyc1JlcXVlc3QaJi5yYWZ0Y2hhdC5hZG1pbi52MS5MaXN0TWVtYmVyc1Jlc3BvbnNlIgWI4f0GARJcCgdTZXRSb2xlEiEucmFmdGNoYXQuYWRtaW4udjEuU2V0Um9sZVJlcXVlc3QaIi5yYWZ0Y2hhdC5hZG1pbi52MS5TZXRSb2xlUmVzcG9uc2UiCojh/QYDkOH9BgESWgoIUmVzdHJpY3QSIi5yYWZ0Y2hhdC5hZG1pbi52MS5SZXN0cmljdFJlcXVlc3QaIy5yYWZ0Y2hhdC5hZG1pbi52MS5SZXN0cmljdFJlc3BvbnNlIgWI4f0GAxJyChBMaXN0UmVzdHJpY3Rpb25zEioucmFmdGNoYXQuYWRtaW4udjEuTGlzdFJlc3RyaWN0aW9uc1JlcXVlc3QaKy5yYWZ0Y2hhdC5hZG1pbi52MS5MaXN0UmVzdHJpY3Rpb25zUmVzcG9uc2UiBYjh/QYBEncKEFNldFJlY29yZEtlZXBpbmcSKi5yYWZ0Y2hhdC5hZG1pbi52MS5TZXRSZWNvcmRLZWVwaW5nUmVxdWVzdBorLnJhZnRjaGF0LmFkbWluLnYxLlNldFJlY29yZEtlZXBpbmdSZXNwb25zZSIKiOH9BgOQ4f0GARJgCgpEZWxldGVSb29tEiQucmFmdGNoYXQuYWRtaW4udjEuRGVsZXRlUm9vbVJlcXVlc3QaJS5yYWZ0Y2hhdC5hZG1pbi52MS5EZWxldGVSb29tUmVzcG9uc2UiBYjh/QYDEmkKDVByZXZpZXdDaGFuZ2USJy5yYWZ0Y2hhdC5hZG1pbi52MS5QcmV2aWV3Q2hhbmdlUmVxdWVzdBooLnJhZnRjaGF0LmFkbWluLnYxLlByZXZpZXdDaGFuZ2VSZXNwb25zZSIFiOH9BgESbAoORGVsZXRlTWVzc2FnZXMSKC5yYWZ0Y2hhdC5hZG1pbi52MS5EZWxldGVNZXNzYWdlc1JlcXVlc3QaKS5yYWZ0Y2hhdC5hZG1pbi52MS5EZWxldGVNZXNzYWdlc1Jlc3BvbnNlIgWI4f0GAxJjCgtMaXN0UmVwb3J0cxIlLnJhZnRjaGF0LmFkbWluLnYxLkxpc3RSZXBvcnRzUmVxdWVzdBomLnJhZnRjaGF0LmFkbWluLnYxLkxpc3RSZXBvcnRzUmVzcG9uc2UiBYjh/QYBEmkKDVJlc29sdmVSZXBvcnQSJy5yYWZ0Y2hhdC5hZG1pbi52MS5SZXNvbHZlUmVwb3J0UmVxdWVzdBooLnJhZnRjaGF0LmFkbWluLnYxLlJlc29sdmVSZXBvcnRSZXNwb25zZSIFiOH9BgMSYwoLR2V0U2V0dGluZ3MSJS5yYWZ0Y2hhdC5hZG1pbi52MS5HZXRTZXR0aW5nc1JlcXVlc3QaJi5yYWZ0Y2hhdC5hZG1pbi52MS5HZXRTZXR0aW5nc1Jlc3BvbnNlIgWI4f0GARJxCg5VcGRhdGVTZXR0aW5ncxIoLnJhZnRjaGF0LmFkbWluLnYxLlVwZGF0ZVNldHRpbmdzUmVxdWVzdBopLnJhZnRjaGF0LmFkbWluLnYxLlVwZGF0ZVNldHRpbmdzUmVzcG9uc2UiCojh/QYDkOH9BgESXQoJTGlzdFNpbmtzEiMucmFmdGNoYXQuYWRtaW4udjEuTGlzdFNpbmtzUmVxdWVzdBokLnJhZnRjaGF0LmFkbWluLnYxLkxpc3RTaW5rc1Jlc3BvbnNlIgWI4f0GAUImWiRleGFtcGxlLmNvbS9jaGF0L3JwYy9hZG1pbnBiO2FkbWlucGJiBnByb3RvMw", [file_google_protobuf_duration, file_google_protobuf_timestamp, file_raftchat_v1_account, file_raftchat_v1_cluster, file_raftchat_v1_message, file_raftchat_v1_method, file_raftchat_v1_profile, file_raftchat_v1_room]);
 
 /**
  * ManagedAccount is an account as operators see it.
@@ -107,7 +107,7 @@ export type ManagedReport = Message<"raftchat.admin.v1.ManagedReport"> & {
 
   /**
    * The room of the message or, for a message in a thread, the room of the
-   * thread.
+   * thread. A deleted room has delete_time, and keeps its names here.
    *
    * @generated from field: raftchat.v1.Room room = 3;
    */
@@ -849,6 +849,160 @@ export const SetRoleResponseSchema: GenMessage<SetRoleResponse> = /*@__PURE__*/
   messageDesc(file_raftchat_admin_v1_admin, 23);
 
 /**
+ * RestrictRequest needs exactly one of room_id and everywhere. Its other fields
+ * are those of raftchat.v1.RestrictRequest.
+ *
+ * @generated from message raftchat.admin.v1.RestrictRequest
+ */
+export type RestrictRequest = Message<"raftchat.admin.v1.RestrictRequest"> & {
+  /**
+   * @generated from field: string operation_id = 1;
+   */
+  operationId: string;
+
+  /**
+   * @generated from field: string room_id = 2;
+   */
+  roomId: string;
+
+  /**
+   * The name of the user.
+   *
+   * @generated from field: string user = 3;
+   */
+  user: string;
+
+  /**
+   * MUTE or BAN, also with lift.
+   *
+   * @generated from field: raftchat.v1.RestrictionKind kind = 4;
+   */
+  kind: RestrictionKind;
+
+  /**
+   * If it is not set or 0, the restriction lasts until it is lifted.
+   *
+   * @generated from field: google.protobuf.Duration duration = 5;
+   */
+  duration?: Duration | undefined;
+
+  /**
+   * Plain text that the user sees, at most 1,024 bytes. It may be empty.
+   *
+   * @generated from field: string reason = 6;
+   */
+  reason: string;
+
+  /**
+   * Lift the restriction of this kind in this place, if there is one.
+   *
+   * @generated from field: bool lift = 7;
+   */
+  lift: boolean;
+
+  /**
+   * Restrict the account instead of one membership.
+   *
+   * @generated from field: bool everywhere = 8;
+   */
+  everywhere: boolean;
+};
+
+/**
+ * Describes the message raftchat.admin.v1.RestrictRequest.
+ * Use `create(RestrictRequestSchema)` to create a new message.
+ */
+export const RestrictRequestSchema: GenMessage<RestrictRequest> = /*@__PURE__*/
+  messageDesc(file_raftchat_admin_v1_admin, 24);
+
+/**
+ * @generated from message raftchat.admin.v1.RestrictResponse
+ */
+export type RestrictResponse = Message<"raftchat.admin.v1.RestrictResponse"> & {
+  /**
+   * The user's restriction of this kind after the call. Not set if there is
+   * none.
+   *
+   * @generated from field: raftchat.v1.Restriction restriction = 1;
+   */
+  restriction?: Restriction | undefined;
+};
+
+/**
+ * Describes the message raftchat.admin.v1.RestrictResponse.
+ * Use `create(RestrictResponseSchema)` to create a new message.
+ */
+export const RestrictResponseSchema: GenMessage<RestrictResponse> = /*@__PURE__*/
+  messageDesc(file_raftchat_admin_v1_admin, 25);
+
+/**
+ * @generated from message raftchat.admin.v1.ListRestrictionsRequest
+ */
+export type ListRestrictionsRequest = Message<"raftchat.admin.v1.ListRestrictionsRequest"> & {
+  /**
+   * List only the restrictions in this room.
+   *
+   * @generated from field: string room_id = 1;
+   */
+  roomId: string;
+
+  /**
+   * @generated from field: int32 page_size = 2;
+   */
+  pageSize: number;
+
+  /**
+   * @generated from field: string page_token = 3;
+   */
+  pageToken: string;
+
+  /**
+   * List only the restrictions of this user.
+   *
+   * @generated from field: string user = 4;
+   */
+  user: string;
+};
+
+/**
+ * Describes the message raftchat.admin.v1.ListRestrictionsRequest.
+ * Use `create(ListRestrictionsRequestSchema)` to create a new message.
+ */
+export const ListRestrictionsRequestSchema: GenMessage<ListRestrictionsRequest> = /*@__PURE__*/
+  messageDesc(file_raftchat_admin_v1_admin, 26);
+
+/**
+ * @generated from message raftchat.admin.v1.ListRestrictionsResponse
+ */
+export type ListRestrictionsResponse = Message<"raftchat.admin.v1.ListRestrictionsResponse"> & {
+  /**
+   * In the order that the method describes.
+   *
+   * @generated from field: repeated raftchat.v1.Restriction restrictions = 1;
+   */
+  restrictions: Restriction[];
+
+  /**
+   * @generated from field: string next_page_token = 2;
+   */
+  nextPageToken: string;
+
+  /**
+   * The rooms of these restrictions, without the fields that depend on a user.
+   *
+   * @generated from field: repeated raftchat.v1.Room rooms = 3;
+   */
+  rooms: Room[];
+};
+
+/**
+ * Describes the message raftchat.admin.v1.ListRestrictionsResponse.
+ * Use `create(ListRestrictionsResponseSchema)` to create a new message.
+ */
+export const ListRestrictionsResponseSchema: GenMessage<ListRestrictionsResponse> = /*@__PURE__*/
+  messageDesc(file_raftchat_admin_v1_admin, 27);
+
+/**
  * SetRecordKeepingRequest changes only the fields that are set.
  *
  * @generated from message raftchat.admin.v1.SetRecordKeepingRequest
@@ -891,7 +1045,7 @@ export type SetRecordKeepingRequest = Message<"raftchat.admin.v1.SetRecordKeepin
  * Use `create(SetRecordKeepingRequestSchema)` to create a new message.
  */
 export const SetRecordKeepingRequestSchema: GenMessage<SetRecordKeepingRequest> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_admin, 24);
+  messageDesc(file_raftchat_admin_v1_admin, 28);
 
 /**
  * @generated from message raftchat.admin.v1.SetRecordKeepingResponse
@@ -910,7 +1064,7 @@ export type SetRecordKeepingResponse = Message<"raftchat.admin.v1.SetRecordKeepi
  * Use `create(SetRecordKeepingResponseSchema)` to create a new message.
  */
 export const SetRecordKeepingResponseSchema: GenMessage<SetRecordKeepingResponse> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_admin, 25);
+  messageDesc(file_raftchat_admin_v1_admin, 29);
 
 /**
  * @generated from message raftchat.admin.v1.DeleteRoomRequest
@@ -939,7 +1093,7 @@ export type DeleteRoomRequest = Message<"raftchat.admin.v1.DeleteRoomRequest"> &
  * Use `create(DeleteRoomRequestSchema)` to create a new message.
  */
 export const DeleteRoomRequestSchema: GenMessage<DeleteRoomRequest> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_admin, 26);
+  messageDesc(file_raftchat_admin_v1_admin, 30);
 
 /**
  * @generated from message raftchat.admin.v1.DeleteRoomResponse
@@ -952,7 +1106,7 @@ export type DeleteRoomResponse = Message<"raftchat.admin.v1.DeleteRoomResponse">
  * Use `create(DeleteRoomResponseSchema)` to create a new message.
  */
 export const DeleteRoomResponseSchema: GenMessage<DeleteRoomResponse> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_admin, 27);
+  messageDesc(file_raftchat_admin_v1_admin, 31);
 
 /**
  * RoomSample counts rooms, and names the first ones.
@@ -978,7 +1132,7 @@ export type RoomSample = Message<"raftchat.admin.v1.RoomSample"> & {
  * Use `create(RoomSampleSchema)` to create a new message.
  */
 export const RoomSampleSchema: GenMessage<RoomSample> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_admin, 28);
+  messageDesc(file_raftchat_admin_v1_admin, 32);
 
 /**
  * @generated from message raftchat.admin.v1.PreviewChangeRequest
@@ -1015,7 +1169,7 @@ export type PreviewChangeRequest = Message<"raftchat.admin.v1.PreviewChangeReque
  * Use `create(PreviewChangeRequestSchema)` to create a new message.
  */
 export const PreviewChangeRequestSchema: GenMessage<PreviewChangeRequest> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_admin, 29);
+  messageDesc(file_raftchat_admin_v1_admin, 33);
 
 /**
  * @generated from message raftchat.admin.v1.PreviewChangeResponse
@@ -1048,7 +1202,7 @@ export type PreviewChangeResponse = Message<"raftchat.admin.v1.PreviewChangeResp
  * Use `create(PreviewChangeResponseSchema)` to create a new message.
  */
 export const PreviewChangeResponseSchema: GenMessage<PreviewChangeResponse> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_admin, 30);
+  messageDesc(file_raftchat_admin_v1_admin, 34);
 
 /**
  * @generated from message raftchat.admin.v1.DeleteMessagesRequest
@@ -1079,6 +1233,20 @@ export type DeleteMessagesRequest = Message<"raftchat.admin.v1.DeleteMessagesReq
    * @generated from field: bool erase_deleted_senders = 4;
    */
   eraseDeletedSenders: boolean;
+
+  /**
+   * Instead of seqs: the name of the user whose recent messages are deleted.
+   *
+   * @generated from field: string user = 70;
+   */
+  user: string;
+
+  /**
+   * With user: the age of the oldest message that is deleted. Required.
+   *
+   * @generated from field: google.protobuf.Duration max_age = 71;
+   */
+  maxAge?: Duration | undefined;
 };
 
 /**
@@ -1086,12 +1254,18 @@ export type DeleteMessagesRequest = Message<"raftchat.admin.v1.DeleteMessagesReq
  * Use `create(DeleteMessagesRequestSchema)` to create a new message.
  */
 export const DeleteMessagesRequestSchema: GenMessage<DeleteMessagesRequest> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_admin, 31);
+  messageDesc(file_raftchat_admin_v1_admin, 35);
 
 /**
  * @generated from message raftchat.admin.v1.DeleteMessagesResponse
  */
 export type DeleteMessagesResponse = Message<"raftchat.admin.v1.DeleteMessagesResponse"> & {
+  /**
+   * With user: the number of messages that this attempt has deleted.
+   *
+   * @generated from field: uint32 deleted = 70;
+   */
+  deleted: number;
 };
 
 /**
@@ -1099,7 +1273,7 @@ export type DeleteMessagesResponse = Message<"raftchat.admin.v1.DeleteMessagesRe
  * Use `create(DeleteMessagesResponseSchema)` to create a new message.
  */
 export const DeleteMessagesResponseSchema: GenMessage<DeleteMessagesResponse> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_admin, 32);
+  messageDesc(file_raftchat_admin_v1_admin, 36);
 
 /**
  * @generated from message raftchat.admin.v1.ListReportsRequest
@@ -1128,7 +1302,7 @@ export type ListReportsRequest = Message<"raftchat.admin.v1.ListReportsRequest">
  * Use `create(ListReportsRequestSchema)` to create a new message.
  */
 export const ListReportsRequestSchema: GenMessage<ListReportsRequest> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_admin, 33);
+  messageDesc(file_raftchat_admin_v1_admin, 37);
 
 /**
  * @generated from message raftchat.admin.v1.ListReportsResponse
@@ -1152,7 +1326,7 @@ export type ListReportsResponse = Message<"raftchat.admin.v1.ListReportsResponse
  * Use `create(ListReportsResponseSchema)` to create a new message.
  */
 export const ListReportsResponseSchema: GenMessage<ListReportsResponse> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_admin, 34);
+  messageDesc(file_raftchat_admin_v1_admin, 38);
 
 /**
  * @generated from message raftchat.admin.v1.ResolveReportRequest
@@ -1191,7 +1365,7 @@ export type ResolveReportRequest = Message<"raftchat.admin.v1.ResolveReportReque
  * Use `create(ResolveReportRequestSchema)` to create a new message.
  */
 export const ResolveReportRequestSchema: GenMessage<ResolveReportRequest> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_admin, 35);
+  messageDesc(file_raftchat_admin_v1_admin, 39);
 
 /**
  * @generated from message raftchat.admin.v1.ResolveReportResponse
@@ -1204,7 +1378,7 @@ export type ResolveReportResponse = Message<"raftchat.admin.v1.ResolveReportResp
  * Use `create(ResolveReportResponseSchema)` to create a new message.
  */
 export const ResolveReportResponseSchema: GenMessage<ResolveReportResponse> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_admin, 36);
+  messageDesc(file_raftchat_admin_v1_admin, 40);
 
 /**
  * @generated from message raftchat.admin.v1.GetSettingsRequest
@@ -1217,7 +1391,7 @@ export type GetSettingsRequest = Message<"raftchat.admin.v1.GetSettingsRequest">
  * Use `create(GetSettingsRequestSchema)` to create a new message.
  */
 export const GetSettingsRequestSchema: GenMessage<GetSettingsRequest> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_admin, 37);
+  messageDesc(file_raftchat_admin_v1_admin, 41);
 
 /**
  * @generated from message raftchat.admin.v1.GetSettingsResponse
@@ -1251,7 +1425,7 @@ export type GetSettingsResponse = Message<"raftchat.admin.v1.GetSettingsResponse
  * Use `create(GetSettingsResponseSchema)` to create a new message.
  */
 export const GetSettingsResponseSchema: GenMessage<GetSettingsResponse> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_admin, 38);
+  messageDesc(file_raftchat_admin_v1_admin, 42);
 
 /**
  * UpdateSettingsRequest has new values for the fields of raftchat.v1.Settings.
@@ -1360,7 +1534,7 @@ export type UpdateSettingsRequest = Message<"raftchat.admin.v1.UpdateSettingsReq
  * Use `create(UpdateSettingsRequestSchema)` to create a new message.
  */
 export const UpdateSettingsRequestSchema: GenMessage<UpdateSettingsRequest> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_admin, 39);
+  messageDesc(file_raftchat_admin_v1_admin, 43);
 
 /**
  * @generated from message raftchat.admin.v1.UpdateSettingsResponse
@@ -1386,7 +1560,7 @@ export type UpdateSettingsResponse = Message<"raftchat.admin.v1.UpdateSettingsRe
  * Use `create(UpdateSettingsResponseSchema)` to create a new message.
  */
 export const UpdateSettingsResponseSchema: GenMessage<UpdateSettingsResponse> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_admin, 40);
+  messageDesc(file_raftchat_admin_v1_admin, 44);
 
 /**
  * @generated from message raftchat.admin.v1.ListSinksRequest
@@ -1399,7 +1573,7 @@ export type ListSinksRequest = Message<"raftchat.admin.v1.ListSinksRequest"> & {
  * Use `create(ListSinksRequestSchema)` to create a new message.
  */
 export const ListSinksRequestSchema: GenMessage<ListSinksRequest> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_admin, 41);
+  messageDesc(file_raftchat_admin_v1_admin, 45);
 
 /**
  * @generated from message raftchat.admin.v1.ListSinksResponse
@@ -1418,7 +1592,7 @@ export type ListSinksResponse = Message<"raftchat.admin.v1.ListSinksResponse"> &
  * Use `create(ListSinksResponseSchema)` to create a new message.
  */
 export const ListSinksResponseSchema: GenMessage<ListSinksResponse> = /*@__PURE__*/
-  messageDesc(file_raftchat_admin_v1_admin, 42);
+  messageDesc(file_raftchat_admin_v1_admin, 46);
 
 /**
  * AdminService manages the accounts, rooms, reports and settings of a cluster.
@@ -1665,6 +1839,46 @@ export const AdminService: GenService<{
     output: typeof SetRoleResponseSchema;
   },
   /**
+   * Restrict mutes or bans any user in any room or everywhere, or lifts that
+   * restriction, as raftchat.v1.RoomService.Restrict does. Only an operator can
+   * lift it again. A user of the application needs no account yet.
+   *
+   * A ban everywhere disables the account, as UpdateAccount does, and its end
+   * enables the account again. UpdateAccountRequest.disabled lifts such a ban,
+   * or takes its end away.
+   *
+   * Reasons:
+   *
+   *   - NO_SUCH_ROOM, NO_SUCH_USER (NOT_FOUND).
+   *   - DIRECT_ROOM (FAILED_PRECONDITION) in a direct room, except for the mute of
+   *     one of its users.
+   *   - OPERATION_TOO_OLD (FAILED_PRECONDITION) as for RoomService.Restrict.
+   *
+   * Retry: safe.
+   *
+   * @generated from rpc raftchat.admin.v1.AdminService.Restrict
+   */
+  restrict: {
+    methodKind: "unary";
+    input: typeof RestrictRequestSchema;
+    output: typeof RestrictResponseSchema;
+  },
+  /**
+   * ListRestrictions lists the mutes and bans that are in force. Those that
+   * apply everywhere are first, and then those of the oldest room. Without a
+   * room or a user, it omits the bans by SetRole and the accounts that
+   * UpdateAccount has disabled.
+   *
+   * Reasons: NO_SUCH_ROOM, NO_SUCH_USER (NOT_FOUND).
+   *
+   * @generated from rpc raftchat.admin.v1.AdminService.ListRestrictions
+   */
+  listRestrictions: {
+    methodKind: "unary";
+    input: typeof ListRestrictionsRequestSchema;
+    output: typeof ListRestrictionsResponseSchema;
+  },
+  /**
    * SetRecordKeeping decides whether any room, also a direct room, keeps the
    * earlier versions of its messages, and whether it is on a legal hold. Both
    * also apply to its threads.
@@ -1697,9 +1911,8 @@ export const AdminService: GenService<{
     output: typeof SetRecordKeepingResponseSchema;
   },
   /**
-   * DeleteRoom deletes any room with its messages, threads and files. An open
-   * report keeps its copies until it is resolved. The users of a deleted direct
-   * room can begin a new one.
+   * DeleteRoom deletes any room with its messages, threads and files. Reports
+   * keep their copies. The users of a deleted direct room can begin a new one.
    *
    * Reasons: NO_SUCH_ROOM (NOT_FOUND), also if the room is already deleted, and
    * LEGAL_HOLD (FAILED_PRECONDITION).
@@ -1729,7 +1942,8 @@ export const AdminService: GenService<{
   },
   /**
    * DeleteMessages deletes messages of any room or thread for everybody. Copies
-   * in reports remain.
+   * in reports remain. With user, it deletes that user's recent messages, as
+   * raftchat.v1.MessageService.DeleteMessages does.
    *
    * Reasons: NO_SUCH_MESSAGE (NOT_FOUND), and LEGAL_HOLD (FAILED_PRECONDITION) for
    * erase_deleted_senders. The call then deletes no message.
@@ -1745,7 +1959,7 @@ export const AdminService: GenService<{
   },
   /**
    * ListReports lists the reports of the last 30 days, oldest first. A page has
-   * at most 20 reports.
+   * at most 20 reports, and about 1 MiB.
    *
    * @generated from rpc raftchat.admin.v1.AdminService.ListReports
    */
@@ -1757,8 +1971,7 @@ export const AdminService: GenService<{
   /**
    * ResolveReport marks a report as resolved. It has no effect on a report that
    * is already resolved. If the sender of the message is deleted, the report
-   * loses the name, and after an erasure also the copies of this sender. If the
-   * room is deleted, the report loses all copies.
+   * loses the name, and after an erasure also the copies of this sender.
    *
    * Reasons: NO_SUCH_REPORT (NOT_FOUND) also for an expired report. List the
    * reports again.
