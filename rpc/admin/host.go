@@ -114,6 +114,9 @@ type Room struct {
 	// the room for all members, also for those whom you add later, and
 	// new(false) makes it active for all. Nil changes nothing.
 	//
+	// A member who has an unread message keeps the room until reading it, if
+	// the room has two members, or if that member has read or written there.
+	//
 	// A new message makes the room active again, so post a last message first.
 	// The result of EnsureRoom and RoomByKey has [client.Room.Archived] until
 	// then. A room with more than 100 members cannot be archived.

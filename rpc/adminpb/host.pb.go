@@ -250,6 +250,9 @@ type EnsureRoomRequest struct {
 	// False makes it active for all. Set it when a case closes or reopens. A new
 	// message makes the room active again, so post a last message first. A room
 	// with more than 100 members cannot be archived.
+	//
+	// A member who has an unread message keeps the room until reading it, if the
+	// room has two members, or if that member has read or written there.
 	Archived *bool `protobuf:"varint,11,opt,name=archived,proto3,oneof" json:"archived,omitempty"`
 	// Makes the room keep the earlier versions of its messages. False changes
 	// nothing; see AdminService.SetRecordKeeping.

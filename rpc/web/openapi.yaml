@@ -3924,6 +3924,9 @@ definitions:
           False makes it active for all. Set it when a case closes or reopens. A new
           message makes the room active again, so post a last message first. A room
           with more than 100 members cannot be archived.
+
+          A member who has an unread message keeps the room until reading it, if the
+          room has two members, or if that member has read or written there.
       keepVersions:
         type: boolean
         description: |-

@@ -185,6 +185,9 @@ export type EnsureRoomRequest = Message<"raftchat.admin.v1.EnsureRoomRequest"> &
    * message makes the room active again, so post a last message first. A room
    * with more than 100 members cannot be archived.
    *
+   * A member who has an unread message keeps the room until reading it, if the
+   * room has two members, or if that member has read or written there.
+   *
    * @generated from field: optional bool archived = 11;
    */
   archived?: boolean | undefined;
