@@ -3,6 +3,7 @@ package readmetest
 import (
 	"bytes"
 	"context"
+	"crypto/rand"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -113,8 +114,9 @@ func linkStandalone(t *testing.T, dir string) {
 	assert.NoError(t, os.Symlink(testproc.Standalone(t), filepath.Join(dir, "standalone")))
 }
 
-// runCurl runs the commands of reference/http.md that send a file to bob. It
-// uses a single node, which has a bucket without a flag.
+// runCurl runs the commands of reference/http.md that send a file to bob, and
+// that of the communityGuide, which mutes eve. It uses a single node, which has a
+// bucket without a flag.
 func (s *shell) runCurl() {
 	s.t.Helper()
 	if _, err := exec.LookPath("curl"); err != nil && os.Getenv("CHAT_SYSTEM") != "required" {
@@ -122,11 +124,15 @@ func (s *shell) runCurl() {
 		return
 	}
 
+	hostKey := "CHAT_HOST_KEY=" + rand.Text() + rand.Text()
+	s.env = []string{hostKey}
 	s.startNode("./standalone --id single --port 8099 --data-dir single/data")()
+	s.env = nil
 	defer s.kill(1)
+
 	script := s.replacePorts("set -e; API=http://localhost:8099/chat\n") + `echo meow > cat.jpg
 call() { curl -fsS -H 'Content-Type: application/json' -d '{"name": "'$2'", "password": "correct-horse"}' $API/raftchat.v1.AccountService/$1; }
-call Register alice; call Register bob
+call Register alice; call Register bob; call Register eve
 TOKEN=$(call Login alice | sed -E 's/.*"token": *"([^"]*)".*/\1/')
 `
 	for _, b := range readBlocks(s.t, "examples/docs/reference/http.md") {
@@ -135,10 +141,17 @@ TOKEN=$(call Login alice | sed -E 's/.*"token": *"([^"]*)".*/\1/')
 		}
 	}
 
+	for _, b := range readBlocks(s.t, communityGuide) {
+		if b.language == "sh" {
+			script += strings.ReplaceAll(b.text, ":8001/", ":"+s.port("8099")+"/")
+		}
+	}
+
 	c := exec.CommandContext(s.t.Context(), "sh", "-c", script+"cmp cat.jpg copy.jpg")
 	c.Dir = s.dir
-	c.Env = append(c.Environ(), "HOME="+s.dir, "XDG_CONFIG_HOME="+s.dir) // hides ~/.curlrc
-	if out, err := c.CombinedOutput(); err != nil || !strings.Contains(string(out), `"receipt"`) {
+	c.Env = append(c.Environ(), hostKey, "HOME="+s.dir, "XDG_CONFIG_HOME="+s.dir) // hides ~/.curlrc
+	out, err := c.CombinedOutput()
+	if err != nil || !bytes.Contains(out, []byte(`"receipt"`)) || !bytes.Contains(out, []byte(`"endTime"`)) {
 		s.t.Errorf("%s: %v\n%s", script, err, out)
 	}
 }

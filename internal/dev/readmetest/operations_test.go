@@ -88,14 +88,12 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
-	"fmt"
 	"os"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
-	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"example.com/chat"
 	"example.com/chat/fsm/bucket/s3"
@@ -124,7 +122,6 @@ var (
 	plan     offline.Recovery
 	reports  *adminpb.ListReportsResponse
 	summary  importer.Summary
-	sentAt   time.Time
 	options  chat.Options
 	server   *grpc.Server
 

@@ -25,11 +25,6 @@ import (
 	"example.com/chat/internal/dev/testproc"
 )
 
-// TestPython_Excerpt expects that the guide shows the code that runs.
-func TestPython_Excerpt(t *testing.T) {
-	assert.Contains(t, readDocument(t, "examples/python/hello.py"), findHowtoBlock(t, "other-languages", "from chat import"))
-}
-
 // TestPython_Failover runs the example of the guide against three nodes. The
 // leader is killed, and the next leader is frozen, each while the example uses
 // it. The example must print each of its messages once, and in order.

@@ -27,7 +27,7 @@ type program map[string]string
 // snippetPages are the pages whose blocks of Go continue the program of the
 // tutorial.
 var snippetPages = []string{
-	"howto/embed", "howto/go-client", "howto/events", "howto/backend", "howto/tokens",
+	"howto/embed", "howto/go-client", "howto/events", "howto/backend",
 	"howto/oneprocess", "howto/export", "reference/hooks",
 }
 

@@ -4,7 +4,9 @@
 //
 // [Import] checks the whole file, and then sends its messages in batches. The
 // cluster deduplicates them by their IDs, so an import can run again after a
-// failure, and this package stores no progress.
+// failure, and this package stores no progress. Each run reads the records of
+// all listed members again. A node's caches hold those of a few thousand, so
+// with tens of thousands, each member takes two to three times as long.
 package importer
 
 import (

@@ -12,7 +12,6 @@ import (
 	"net/http"
 	"os"
 	"regexp"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -26,7 +25,6 @@ import (
 	"example.com/chat/rpc/chatpb"
 	"example.com/chat/rpc/chattest"
 	"example.com/chat/rpc/client"
-	"example.com/chat/rpc/jwtauth"
 	"example.com/chat/rpc/webhook"
 )
 
@@ -50,10 +48,8 @@ var (
 	modelOutput io.Reader
 	message     client.Message
 	cardNumber  *regexp.Regexp
-	userOf      func(context.Context) (chat.Identity, error)
 	isCustomer  func(user string) bool
 	cooldown    func(user, roomKey string) time.Duration
-	mayRead     func(context.Context, []chat.Action) ([]bool, error)
 	sendMail    func(ctx context.Context, user string, e chat.Event) error
 	mailed      interface {
 		Has(ctx context.Context, cursor, user string) (bool, error)

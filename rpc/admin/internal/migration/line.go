@@ -1,6 +1,6 @@
 // Package migration has what the packages importer and exporter share: the lines
 // of their file, the place of its stored files, and their retries.
-// examples/docs/howto/import.md describes the format.
+// examples/docs/howto/import.md describes the common fields of the format.
 package migration
 
 import (
@@ -26,6 +26,9 @@ type Line struct {
 
 	// Thread belongs to messages and members, and Deleted to messages and users.
 	// Time is that of the message, or of the creation of the user or the room.
+	//
+	// A member with Thread follows that thread. A deleted message has no content,
+	// and is kept for its thread or its versions.
 	Thread  string `json:"thread,omitempty"`
 	Deleted bool   `json:"deleted,omitempty"`
 	Time    string `json:"time,omitempty"`
@@ -52,7 +55,8 @@ const (
 	End   = "end"
 )
 
-// Selector names the room of a line.
+// Selector names the room of a line. If several rooms have the same name, each of
+// their lines needs a RoomSourceID.
 type Selector struct {
 	Room         string   `json:"room,omitempty"`
 	RoomKey      string   `json:"room_key,omitempty"`
@@ -69,7 +73,8 @@ type Profile struct {
 	AvatarFromHost bool   `json:"avatar_from_host,omitempty"`
 }
 
-// UserFields are the fields of a user.
+// UserFields are the fields of a user. Kind is "person", "guest" or "bot". Blocks
+// lists users, and StorageKey is the secret that encrypts the user's drafts.
 type UserFields struct {
 	SourceID            string   `json:"source_id,omitempty"`
 	Kind                string   `json:"kind,omitempty"`
@@ -118,7 +123,7 @@ type MessageFields struct {
 	Versions         []Version           `json:"versions,omitempty"`
 }
 
-// Version is a raftchat.admin.v1.MessageVersion.
+// Version is a raftchat.admin.v1.MessageVersion. The oldest version is first.
 type Version struct {
 	Time             string       `json:"time,omitempty"`
 	Text             string       `json:"text,omitempty"`
@@ -149,7 +154,9 @@ type Attachment struct {
 	Data          string `json:"data,omitempty"`
 }
 
-// MemberFields are the fields of a member.
+// MemberFields are the fields of a member. FirstVisible, FirstUnread and Hidden
+// are IDs of messages, and FirstVisible comes with FirstVisibleTime. RestrictedBy
+// is the role that has restricted the member, or "operator".
 type MemberFields struct {
 	Role             string          `json:"role,omitempty"`
 	RestrictedBy     string          `json:"restricted_by,omitempty"`
