@@ -3,6 +3,7 @@ package search
 import (
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 	"testing"
 
@@ -140,4 +141,24 @@ func TestSearch_ResultsEqualList(t *testing.T) {
 
 	assert.Equal(t, count/2, len(listed))
 	assert.Equal(t, listed, found)
+}
+
+// TestSearch_RareWord: beside its newest messages, a room costs a search for a rare
+// word only a few lookups, each of which passes all tables of the store. That also
+// holds if the room is in two groups.
+func TestSearch_RareWord(t *testing.T) {
+	const rooms, unindexed = 40, 40
+	s := newTestState(t)
+	for i := range rooms {
+		send := &state.SendMessage{Target: state.ToRoom(s.createRoom(fmt.Sprint("order", i))), Text: "parcel"}
+		s.apply(s.users[0], slices.Repeat([]proto.Message{send}, state.BlockSize+unindexed)...)
+	}
+	s.index(new(Rules))
+
+	for groupSize, want := range map[int]int{2 * rooms: 7, rooms / 2: 12} {
+		q := s.newQuery("zeppelin")
+		q.testGroupSize = groupSize
+		got := readAllPages(s.openView(), q, 0).reads/rooms - unindexed
+		assert.True(t, got <= want, "in groups of %d, a room costs %d further reads, want at most %d", groupSize, got, want)
+	}
 }

@@ -43,7 +43,7 @@ const (
 const (
 	// firstStepSize is the number of messages that the first step in a room
 	// reads. Each further step reads twice as many, so that a page reads few
-	// messages beyond its end.
+	// messages beyond its end. See also pageSearch.stepSize.
 	firstStepSize = 8
 
 	// A step skips up to minSkip messages, and each further step four times as
@@ -113,9 +113,19 @@ type pageSearch struct {
 	extensions int    // remaining; see maxExtensions
 	keptBytes  int    // see maxKeptBytes
 	words      []byte // memory for foldMessage
+
+	compared, matched int         // numbers of messages; see stepSize
+	lastSent          sentMessage // see sentAt
 }
 
 type messageID struct{ room, seq uint64 }
+
+// sentMessage says when a message was sent.
+type sentMessage struct {
+	id       messageID
+	position state.Position
+	timeMS   int64
+}
 
 // ReadPage calls yield for each result, from the cursor from on, until yield
 // returns false or the work for one page is used up. next is the start of the
@@ -186,9 +196,23 @@ func (s *pageSearch) extendBudget() {
 
 // addStep adds a step, unless a later group has its messages.
 func (s *pageSearch) addStep(next step) {
-	if !s.from.isRecent() || next.key.Position.Index >= s.from.Since {
+	if !s.isInLaterGroup(next.key) {
 		heap.Push(&s.steps, next)
 	}
+}
+
+func (s *pageSearch) isInLaterGroup(key SortKey) bool {
+	return s.from.isRecent() && key.Position.Index < s.from.Since
+}
+
+// sentAt is [state.View.SentAt]. A lookup passes all tables of the store, and most
+// calls ask for the message that the search has read last. So it remembers that one.
+func (s *pageSearch) sentAt(room, seq uint64) (p state.Position, timeMS int64) {
+	if id := (messageID{room, seq}); id != s.lastSent.id {
+		p, timeMS = s.view.SentAt(room, seq)
+		s.lastSent = sentMessage{id, p, timeMS}
+	}
+	return s.lastSent.position, s.lastSent.timeMS
 }
 
 // addRoom adds the first steps for the messages and for the threads of a room.
@@ -215,21 +239,28 @@ func (s *pageSearch) findStart(room state.SearchRoom, firstRecent uint64) uint64
 		return wasInRecentGroup || SortKey{p, room.ID, seq, 0}.compare(s.from.Key) > 0
 	}
 	isTooNew := func(seq uint64) bool {
-		p, timeMS := s.view.SentAt(room.ID, seq)
+		p, timeMS := s.sentAt(room.ID, seq)
 		return wasSearched(seq, p) || timeMS >= s.EndMS
+	}
+	// Each page returns to the rooms that earlier pages have finished.
+	isFinished := func() bool {
+		p, _ := s.sentAt(room.ID, room.FirstRoot)
+		return wasSearched(room.FirstRoot, p)
 	}
 
 	named := s.from.Key.Seq
 	isInRoom := s.from.Key.Room == room.ID && room.FirstRoot <= named && named < room.Last
+	wasRecent := s.from.isAfterRecent() && firstRecent <= room.FirstRoot // and so is probably finished
 	switch {
 	case isInRoom && !isTooNew(named) && isTooNew(named+1):
 		return named
-	case room.Last < room.FirstRoot || !isTooNew(room.Last):
+	case room.Last < room.FirstRoot:
 		return room.Last
-	}
-
-	// Each page returns to the rooms that earlier pages have finished.
-	if p, _ := s.view.SentAt(room.ID, room.FirstRoot); wasSearched(room.FirstRoot, p) {
+	case wasRecent && isFinished():
+		return room.FirstRoot - 1
+	case !isTooNew(room.Last):
+		return room.Last
+	case !wasRecent && isFinished():
 		return room.FirstRoot - 1
 	}
 
@@ -250,7 +281,7 @@ func (s *pageSearch) addThreads(room state.SearchRoom, next state.Roots, skip ui
 		return
 	}
 
-	p, _ := s.view.SentAt(room.ID, root)
+	p, _ := s.sentAt(room.ID, root)
 	key := SortKey{p, room.ID, root, math.MaxUint64}
 	if key.compare(s.from.Key) > 0 { // the previous page has ended in this thread
 		key.Reply = s.from.Key.Reply
@@ -312,7 +343,7 @@ func (s *pageSearch) addMessages(r source, last, count uint64) {
 		return
 	}
 	s.budget -= lookupCost
-	if p, timeMS := s.view.SentAt(r.ID, last); timeMS >= s.StartMS {
+	if p, timeMS := s.sentAt(r.ID, last); timeMS >= s.StartMS {
 		s.addStep(step{r.sortKey(p, last), func() { s.readMessages(r, last, count) }})
 	}
 }
@@ -329,20 +360,40 @@ func (s *pageSearch) readMessages(r source, last, count uint64) {
 
 	s.budget -= lookupCost
 	blockStart := last - (last-1)%state.BlockSize
-	first := max(blockStart, r.First, last+1-min(count, last))
-	s.view.MessageRecords(r.ID, first, last, func(seq uint64, m *state.MessageRecord, bytes int) bool {
+	first := max(blockStart, r.First, last+1-min(s.stepSize(count), last))
+
+	// Read one further message, which has the key of the next step.
+	next := first - 1
+	s.view.MessageRecords(r.ID, max(next, r.First), last, func(seq uint64, m *state.MessageRecord, bytes int) bool {
+		id := messageID{r.ID, seq}
+		s.lastSent = sentMessage{id, state.Position{Index: m.Index, Number: m.Number}, m.TimeMs}
+		key := r.sortKey(s.lastSent.position, seq)
+		if seq < first || m.TimeMs < s.StartMS || s.isInLaterGroup(key) {
+			next = seq
+			return false
+		}
+
+		s.compared++
 		if s.matches(m) {
-			key := r.sortKey(state.Position{Index: m.Index, Number: m.Number}, seq)
-			id := messageID{r.ID, seq}
+			s.matched++
 			s.keep(id, m, bytes)
 			s.addStep(step{key, func() { s.yieldMessage(id) }})
 		}
-		first = seq
+
 		s.budget -= messageCost(bytes)
-		return s.budget > 0
+		if s.budget <= 0 {
+			first = seq // the step ends here
+		}
+		return true
 	})
 
-	s.addMessages(r, first-1, min(2*count, state.BlockSize))
+	s.addMessages(r, next, min(2*count, state.BlockSize))
+}
+
+// stepSize returns how many messages a step reads instead of count. Each step costs
+// a lookup, so it reads as many as the page has compared for each match.
+func (s *pageSearch) stepSize(count uint64) uint64 {
+	return max(count, uint64(s.compared/(s.matched+1)))
 }
 
 // skipBlocks skips up to count messages that cannot match, from last downwards,
