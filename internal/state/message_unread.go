@@ -28,7 +28,7 @@ const (
 // It counts only if the account can read it and has not sent it, and if it is
 // neither silent nor deleted.
 func (v *View) countUnread(room uint64, rec *fsmpb.Room, account uint64, m *fsmpb.Member) (unread, mentions uint64) {
-	if readSeq(rec, m) == rec.LastSeq && m.ReadEdit == rec.LastEdit {
+	if hasReadAll(rec, m) {
 		return 0, 0
 	}
 
@@ -40,6 +40,30 @@ func (v *View) countUnread(room uint64, rec *fsmpb.Room, account uint64, m *fsmp
 	return min(max(messages, mentions)+edits, MaxUnread), min(mentions+edits, MaxUnread)
 }
 
+func hasReadAll(rec *fsmpb.Room, m *fsmpb.Member) bool {
+	return readSeq(rec, m) == rec.LastSeq && m.ReadEdit == rec.LastEdit
+}
+
+// countNotifying is countUnread for the messages that the notification settings of
+// a member select at a time, up to limit. Its callers visit all rooms of an
+// account, so it reads only the lists that can change the result.
+func (v *View) countNotifying(a *access, nowMS int64, limit uint64) (unread uint64) {
+	if hasReadAll(a.rec, a.member) || a.isMuted(nowMS) {
+		return 0
+	}
+
+	c := v.newUnreadCounter(a.room, a.rec, a.account, a.member)
+	c.limit = limit
+	countsAll := a.notificationLevel() != NotifyMentions
+	if countsAll {
+		unread = c.count(c.newMessages)
+	}
+	if !countsAll || c.cost >= maxCountCost {
+		unread = max(unread, c.count(c.newMentions))
+	}
+	return min(unread+c.count(c.addedMentions), limit)
+}
+
 // unreadCounter counts the unread messages of one member in one room.
 type unreadCounter struct {
 	view          *View
@@ -47,13 +71,22 @@ type unreadCounter struct {
 	rec           *fsmpb.Room
 	member        *fsmpb.Member
 	blocks        Blocks
+	limit         uint64 // of each count
 
 	found uint64 // by the current count
 	cost  int    // of the current count
 }
 
 func (v *View) newUnreadCounter(room uint64, rec *fsmpb.Room, account uint64, m *fsmpb.Member) *unreadCounter {
-	return &unreadCounter{view: v, room: room, rec: rec, account: account, member: m, blocks: v.cachedBlocks(account)}
+	return &unreadCounter{
+		view:    v,
+		room:    room,
+		rec:     rec,
+		account: account,
+		member:  m,
+		blocks:  v.cachedBlocks(account),
+		limit:   MaxUnread,
+	}
 }
 
 // count calls a method that increments c.found, and returns that number.
@@ -67,7 +100,7 @@ func (c *unreadCounter) count(find func()) uint64 {
 
 // more reports whether the current count continues.
 func (c *unreadCounter) more() bool {
-	return c.found < MaxUnread && c.cost < maxCountCost && c.view.err == nil
+	return c.found < c.limit && c.cost < maxCountCost && c.view.err == nil
 }
 
 // firstNew returns the first readable message after the read marker.

@@ -3,8 +3,10 @@ package state
 import (
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/alecthomas/assert/v2"
@@ -12,6 +14,7 @@ import (
 
 	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/internal/dev/must"
 )
 
 // unreadRoom is a room of the owner ada and of the members ben and cleo. The
@@ -78,6 +81,9 @@ func (r *unreadRoom) want(room, unread, mentions uint64) {
 	}
 	if badge, err := badgeOf(v, r.ben.Account, 0); err != nil || badge != int(unread) {
 		r.t.Errorf("the badge is %d, %v, want %d", badge, err, unread)
+	}
+	if rooms, err := v.UnreadRoomOrder(r.ben.Account, 0); err != nil || len(rooms) != int(min(unread, 1)) {
+		r.t.Errorf("the unread rooms are %v, %v, with %d unread messages", rooms, err, unread)
 	}
 }
 
@@ -280,4 +286,28 @@ func BenchmarkUnread(b *testing.B) {
 			}
 		})
 	}
+}
+
+// TestUnread_ManyRooms: the badge reads no lists of mentions in a room whose messages
+// all count. The list of unread rooms reads one message in each, so it has all rooms
+// however many messages wait.
+func TestUnread_ManyRooms(t *testing.T) {
+	const rooms, messages = 20, 30
+	r := newUnreadRoom(t)
+	for i := range rooms {
+		key := fmt.Sprint("order", i)
+		r.mustApply(Actor{}, &EnsureRoom{Key: key, Members: []string{"ada", "ben"}})
+		r.send(r.ada, messages, &SendMessage{Target: ToKey(key), Mentions: []string{"ben"}})
+	}
+
+	var reads atomic.Int64
+	r.state.CountReads(&reads)
+	assert.Equal(t, rooms, len(must.Get(r.newView().UnreadCounts(r.ben.Account, r.nowMS, math.MaxInt))))
+	assert.True(t, reads.Load() <= 4*rooms, "the badge read %d records", reads.Load())
+
+	r.mustApply(r.ben, &BlockAccount{Name: "cleo"}) // each count must now read the senders
+	v := r.newView()
+	reads.Store(0)
+	assert.Equal(t, rooms, len(must.Get(v.UnreadRoomOrder(r.ben.Account, r.nowMS))))
+	assert.True(t, reads.Load() <= 8*rooms, "the list read %d records", reads.Load())
 }

@@ -369,19 +369,7 @@ type UnreadCount struct {
 // set.
 func (v *View) UnreadCounts(account uint64, nowMS int64, limit int) (counts []UnreadCount, err error) {
 	v.eachConversation(account, func(a *access) bool {
-		var unread uint64
-		switch {
-		case a.isMuted(nowMS):
-		case a.notificationLevel() == NotifyMentions:
-			// Large rooms are seldom read to the end. Counting their other
-			// messages would use up the reads.
-			c := v.newUnreadCounter(a.room, a.rec, account, a.member)
-			unread = c.count(c.newMentions) + c.count(c.addedMentions)
-		default:
-			unread, _ = v.countUnread(a.room, a.rec, account, a.member)
-		}
-
-		if unread > 0 {
+		if unread := v.countNotifying(a, nowMS, MaxUnread); unread > 0 {
 			counts = append(counts, UnreadCount{a.room, int(unread)})
 			limit -= int(unread)
 		}

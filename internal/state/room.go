@@ -2,7 +2,6 @@ package state
 
 import (
 	"cmp"
-	"math"
 	"slices"
 
 	"google.golang.org/protobuf/proto"
@@ -589,13 +588,36 @@ const MaxRoomOrder = MaxInvitations + 3*MaxActiveRooms
 // invited, and then its active rooms, with the newest message first. It reads
 // all of them, because each message would have to update an index.
 func (v *View) RoomOrder(account uint64) ([]uint64, error) {
+	return append(v.invitations(account), v.sortByActivity(v.activeRoomIDs(account))...), v.err
+}
+
+// UnreadRoomOrder is [View.RoomOrder] for the rooms that have [View.UnreadCounts]
+// at the time nowMS, by themselves or by a thread, or are marked as unread.
+func (v *View) UnreadRoomOrder(account uint64, nowMS int64) ([]uint64, error) {
+	isUnread := map[uint64]bool{}
+	v.eachConversation(account, func(a *access) bool {
+		if room := cmp.Or(a.rec.Parent, a.room); !isUnread[room] && v.countNotifying(a, nowMS, 1) > 0 {
+			isUnread[room] = true
+		}
+		return true
+	})
+
+	ids := slices.DeleteFunc(v.activeRoomIDs(account), func(room uint64) bool {
+		return !isUnread[room] && !v.member(account, room).GetSettings().GetMarkedUnread()
+	})
+	return v.sortByActivity(ids), v.err
+}
+
+// sortByActivity returns those of some rooms that exist, with the newest message
+// first.
+func (v *View) sortByActivity(ids []uint64) []uint64 {
 	type activity struct {
 		timeMS int64
 		last   roomPosition
 	}
 
-	var rooms []activity
-	for _, room := range v.activeRoomIDs(account) {
+	rooms := make([]activity, 0, len(ids))
+	for _, room := range ids {
 		if rec := v.room(room); rec != nil {
 			last := roomPosition{cursor.At(rec.LastIndex, rec.LastNumber), room}
 			rooms = append(rooms, activity{activityTime(rec), last})
@@ -605,26 +627,11 @@ func (v *View) RoomOrder(account uint64) ([]uint64, error) {
 		return cmp.Or(cmp.Compare(b.timeMS, a.timeMS), compareRoomPositions(b.last, a.last))
 	})
 
-	ids := v.invitations(account)
-	for _, r := range rooms {
-		ids = append(ids, r.last.room)
+	sorted := make([]uint64, len(rooms))
+	for i, r := range rooms {
+		sorted[i] = r.last.room
 	}
-	return ids, v.err
-}
-
-// UnreadRoomOrder is [View.RoomOrder] for the rooms that have [View.UnreadCounts]
-// at the time nowMS, by themselves or by a thread, or are marked as unread.
-func (v *View) UnreadRoomOrder(account uint64, nowMS int64) ([]uint64, error) {
-	ids, _ := v.RoomOrder(account) // v.err has the errors
-	counts, _ := v.UnreadCounts(account, nowMS, math.MaxInt)
-
-	isUnread := map[uint64]bool{}
-	for _, c := range counts {
-		isUnread[cmp.Or(v.room(c.Room).GetParent(), c.Room)] = true
-	}
-	return slices.DeleteFunc(ids, func(room uint64) bool {
-		return !isUnread[room] && !v.member(account, room).GetSettings().GetMarkedUnread()
-	}), v.err
+	return sorted
 }
 
 // Rooms calls f for each of some rooms that is active for an account, or to
