@@ -1,6 +1,10 @@
 package webpush
 
-import "time"
+import (
+	"maps"
+	"slices"
+	"time"
+)
 
 // maxRemembered is the number of notifications at which devices
 // forgets everything.
@@ -17,8 +21,33 @@ type devices struct {
 	since time.Time // from then on, shown has all notifications
 	size  int       // of shown and leftovers, in notifications
 
-	shown     map[string]map[string]*notification // by user and tag, without the texts
-	leftovers map[string]map[slot]leftover        // by room, with those of its threads
+	shown     map[slot]*notification         // without the texts
+	leftovers map[string]map[string]leftover // by tag and user
+
+	// Only the end of a room or of a membership concerns the threads of that
+	// room. No other event examines more than one tag.
+	shownThreads    threadIndex[slot]   // by user and room
+	leftoverThreads threadIndex[string] // by room
+}
+
+// slot is the place of one notification on the devices of a user.
+type slot struct{ user, tag string }
+
+// threadIndex has the tags of some threads of each room.
+type threadIndex[Room comparable] map[Room]map[string]bool
+
+func (x threadIndex[Room]) add(room Room, thread string) {
+	if x[room] == nil {
+		x[room] = map[string]bool{}
+	}
+	x[room][thread] = true
+}
+
+func (x threadIndex[Room]) remove(room Room, thread string) {
+	delete(x[room], thread)
+	if len(x[room]) == 0 {
+		delete(x, room)
+	}
 }
 
 // beginTerm prepares for events of a term. In another term, another node may
@@ -28,8 +57,11 @@ func (d *devices) beginTerm(term uint64) {
 		*d = devices{
 			term:      term,
 			since:     time.Now(),
-			shown:     map[string]map[string]*notification{},
-			leftovers: map[string]map[slot]leftover{},
+			shown:     map[slot]*notification{},
+			leftovers: map[string]map[string]leftover{},
+
+			shownThreads:    threadIndex[slot]{},
+			leftoverThreads: threadIndex[string]{},
 		}
 	}
 }
@@ -43,22 +75,23 @@ func (d *devices) apply(user string, n notification, since time.Time) (_ notific
 		return n, true
 	}
 
-	old := d.shown[user][n.Tag]
+	old := d.shown[slot{user, n.Tag}]
 	if n.Action == actionShow {
 		d.removeLeftover(user, &n)
-		if d.shown[user] == nil {
-			d.shown[user] = map[string]*notification{}
-		}
 		if old == nil {
 			d.size++
 		}
-		d.shown[user][n.Tag] = &notification{ID: n.ID, Tag: n.Tag, RoomID: n.RoomID, FirstSeq: n.FirstSeq}
+		if n.Tag != n.RoomID {
+			d.shownThreads.add(slot{user, n.RoomID}, n.Tag)
+		}
+		d.shown[slot{user, n.Tag}] = &notification{ID: n.ID, Tag: n.Tag, RoomID: n.RoomID, FirstSeq: n.FirstSeq}
 		return n, old == nil || old.ID != n.ID
 	}
 
 	isCovered := false
-	for tag, shown := range d.shown[user] {
-		if !n.covers(shown) {
+	for _, tag := range d.affectedTags(user, &n) {
+		shown := d.shown[slot{user, tag}]
+		if shown == nil || !n.covers(shown) {
 			continue
 		}
 		isCovered = true
@@ -72,11 +105,9 @@ func (d *devices) apply(user string, n notification, since time.Time) (_ notific
 		if !n.IsDeletion {
 			d.addLeftover(user, shown, n.tokens)
 		}
-		delete(d.shown[user], tag)
+		delete(d.shown, slot{user, tag})
+		d.shownThreads.remove(slot{user, shown.RoomID}, tag)
 		d.size--
-	}
-	if len(d.shown[user]) == 0 {
-		delete(d.shown, user)
 	}
 
 	if isCovered && n.Action == actionClose {
@@ -86,4 +117,13 @@ func (d *devices) apply(user string, n notification, since time.Time) (_ notific
 	}
 	mayBeFromOtherLeader := !since.After(d.since) && (old == nil || n.closesRoom())
 	return n, isCovered || mayBeFromOtherLeader
+}
+
+// affectedTags returns the tags of the notifications that n may update or close.
+func (d *devices) affectedTags(user string, n *notification) []string {
+	tags := []string{n.Tag}
+	if n.closesRoom() {
+		tags = slices.AppendSeq(tags, maps.Keys(d.shownThreads[slot{user, n.Tag}]))
+	}
+	return tags
 }

@@ -2,6 +2,8 @@ package webpush
 
 import (
 	"cmp"
+	"maps"
+	"slices"
 	"strings"
 
 	"example.com/chat"
@@ -21,30 +23,32 @@ type leftover struct {
 	size   int // its share of devices.size
 }
 
-// slot is the place of one notification on the devices of a user.
-type slot struct{ user, tag string }
-
 // addLeftover records that the devices with these tokens keep a notification.
 func (d *devices) addLeftover(user string, shown *notification, tokens []string) {
 	if isInvitation := shown.FirstSeq == 0; isInvitation {
 		return
 	}
 
-	if d.leftovers[shown.RoomID] == nil {
-		d.leftovers[shown.RoomID] = map[slot]leftover{}
+	if d.leftovers[shown.Tag] == nil {
+		d.leftovers[shown.Tag] = map[string]leftover{}
 	}
+	if shown.Tag != shown.RoomID {
+		d.leftoverThreads.add(shown.RoomID, shown.Tag)
+	}
+
 	size := 1 + len(strings.Join(tokens, ""))/tokenBytesPerEntry
-	d.leftovers[shown.RoomID][slot{user, shown.Tag}] = leftover{seq: shown.FirstSeq, tokens: tokens, size: size}
+	d.leftovers[shown.Tag][user] = leftover{seq: shown.FirstSeq, tokens: tokens, size: size}
 	d.size += size
 }
 
 // removeLeftover forgets the leftover that n replaces or closes, if any.
 func (d *devices) removeLeftover(user string, n *notification) {
-	room := d.leftovers[n.RoomID]
-	d.size -= room[slot{user, n.Tag}].size
-	delete(room, slot{user, n.Tag})
-	if len(room) == 0 {
-		delete(d.leftovers, n.RoomID)
+	users := d.leftovers[n.Tag]
+	d.size -= users[user].size
+	delete(users, user)
+	if len(users) == 0 {
+		delete(d.leftovers, n.Tag)
+		d.leftoverThreads.remove(n.RoomID, n.Tag)
 	}
 }
 
@@ -57,16 +61,16 @@ func (d *devices) findDeletedLeftovers(e chat.Event) map[slot]notification {
 		return nil
 	}
 
-	roomID := cmp.Or(e.Room.ParentID, e.RoomID)
-	deletesThreads := deletesRoom(e) && roomID == e.RoomID
 	found := map[slot]notification{}
-	for s, l := range d.leftovers[roomID] {
-		isDeleted := s.tag == e.RoomID && (deletesRoom(e) || l.seq == e.Message.Seq)
-		if isDeleted || deletesThreads {
-			found[s] = notification{
+	for _, tag := range d.deletedTags(e) {
+		for user, l := range d.leftovers[tag] {
+			if !deletesRoom(e) && l.seq != e.Message.Seq {
+				continue
+			}
+			found[slot{user, tag}] = notification{
 				Action:         actionClose,
-				Tag:            s.tag,
-				RoomID:         roomID,
+				Tag:            tag,
+				RoomID:         cmp.Or(e.Room.ParentID, e.RoomID),
 				FirstSeq:       1,
 				LastSeq:        l.seq,
 				IsDeletion:     true,
@@ -76,6 +80,15 @@ func (d *devices) findDeletedLeftovers(e chat.Event) map[slot]notification {
 		}
 	}
 	return found
+}
+
+// deletedTags returns the tags of the leftovers that a deletion may concern.
+func (d *devices) deletedTags(e chat.Event) []string {
+	tags := []string{e.RoomID}
+	if deletesRoom(e) {
+		tags = slices.AppendSeq(tags, maps.Keys(d.leftoverThreads[e.RoomID]))
+	}
+	return tags
 }
 
 func deletesMessage(e chat.Event) bool {

@@ -2,6 +2,8 @@ package webpush
 
 import (
 	"encoding/json"
+	"fmt"
+	"math"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -9,6 +11,7 @@ import (
 
 	"github.com/alecthomas/assert/v2"
 
+	"example.com/chat"
 	"example.com/chat/internal/dev/heavy"
 	"example.com/chat/internal/dev/must"
 	"example.com/chat/rpc/chattest"
@@ -109,6 +112,7 @@ func TestDeliver_OnlyNewsAndDeletions(t *testing.T) {
 				s.sender.mu.Lock()
 				defer s.sender.mu.Unlock()
 				assert.Equal(t, 0, len(s.sender.devices.leftovers))
+				assert.Equal(t, 0, len(s.sender.devices.leftoverThreads)+len(s.sender.devices.shownThreads))
 				assert.Equal(t, 0, s.sender.devices.size)
 			})
 		})
@@ -157,4 +161,35 @@ func TestMerge_KeepsDeletion(t *testing.T) {
 
 	deletion.closesLeftover = true
 	assert.Equal(t, 2, len(merge([]notification{read}, deletion)), "other devices still need the first message")
+}
+
+// An event examines only the notifications of its own room or thread, however many
+// others a user has.
+func TestDevices_ManyRooms(t *testing.T) {
+	const rooms, threads = 100, 10
+	var d devices
+	d.beginTerm(1)
+	for i := range rooms * threads {
+		room := fmt.Sprint("room", i%rooms)
+		for _, tag := range []string{room, fmt.Sprint("thread", i)} {
+			d.apply("ben", notification{Action: actionShow, Tag: tag, RoomID: room, FirstSeq: 1}, time.Now())
+		}
+	}
+
+	read := notification{Action: actionClose, Tag: "room7", FirstSeq: 1, LastSeq: 1}
+	left := notification{Action: actionClose, Tag: "room7", LastSeq: math.MaxUint64}
+	assert.Equal(t, 1, len(d.affectedTags("ben", &read)))
+	assert.Equal(t, 1+threads, len(d.affectedTags("ben", &left)))
+	d.apply("ben", left, time.Now())
+	assert.Equal(t, (rooms-1)*(1+threads), len(d.shown))
+
+	var deletion chat.Event
+	deletion.Kind = client.MessageChanged
+	deletion.RoomID = "room7"
+	deletion.Message = client.Message{Seq: 1, DeleteTime: time.Now()}
+	assert.Equal(t, 1, len(d.deletedTags(deletion)))
+	assert.Equal(t, 1, len(d.findDeletedLeftovers(deletion)))
+
+	deletion.Room.DeleteTime = time.Now()
+	assert.Equal(t, 1+threads, len(d.findDeletedLeftovers(deletion)))
 }
