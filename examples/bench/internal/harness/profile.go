@@ -114,6 +114,10 @@ const cloudSync = time.Millisecond
 // senders are the sizes of the profiles that measure throughput.
 var senders = []int{1, 16, 64, 256, 1024}
 
+// sendTime is the duration of the profiles that measure throughput. A run of a few
+// seconds would end before Pebble compacts its tables, and so overstate the rate.
+const sendTime = 20 * time.Second
+
 // host returns nodes of chat with an Authorizer, as most applications have.
 func host(title, protocol string, nodes int) System {
 	return System{Title: title, Driver: "chat", Protocol: protocol, Nodes: nodes, Authorizer: true}
@@ -170,7 +174,7 @@ var Profiles = []Profile{
 		Sync:        cloudSync,
 		N:           senders,
 		Warm:        500 * time.Millisecond,
-		For:         1500 * time.Millisecond,
+		For:         sendTime,
 		Repetitions: 3,
 		run:         withStore(storeRun.sendAtFollowers),
 	},
@@ -181,7 +185,7 @@ var Profiles = []Profile{
 		Sync:        cloudSync,
 		N:           senders,
 		Warm:        500 * time.Millisecond,
-		For:         1500 * time.Millisecond,
+		For:         sendTime,
 		Repetitions: 3,
 		run:         withStore(storeRun.sendAtLeader),
 	},
@@ -191,7 +195,7 @@ var Profiles = []Profile{
 		Systems:     []System{chat, nats},
 		N:           senders[:3],
 		Warm:        500 * time.Millisecond,
-		For:         1500 * time.Millisecond,
+		For:         sendTime,
 		Repetitions: 3,
 		run:         withStore(storeRun.sendAtFollowers),
 	},
@@ -205,7 +209,7 @@ var Profiles = []Profile{
 		},
 		N:           []int{64, 1024},
 		Warm:        time.Second,
-		For:         5 * time.Second,
+		For:         sendTime,
 		Repetitions: 5,
 		run:         withStore(storeRun.sendAtLeader),
 	},
