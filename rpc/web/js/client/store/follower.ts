@@ -225,8 +225,8 @@ export class ClusterFollower {
         this.#presences.set(kind.value.user, kind.value);
         return this.#parts.store.notify();
       case "userSignal":
-        if (kind.value.name === "typing") this.#parts.typing.addUser(kind.value.roomId, kind.value.user);
-        return;
+        if (kind.value.name !== "typing" || this.#status.blocked.includes(kind.value.user)) return;
+        return this.#parts.typing.addUser(kind.value.roomId, kind.value.user);
       case "readMarker":
         this.#parts.profiles.noteVisit(kind.value.roomId, kind.value.user);
         return void this.#parts.tasks.run(() =>
@@ -278,6 +278,7 @@ export class ClusterFollower {
     if (this.#isOtherCluster(page)) this.#enterCluster(clusterOf(page.cursor));
     this.#status.account = own?.account;
     this.#status.blocked = blocked?.users ?? [];
+    this.#parts.typing.removeUsers(this.#status.blocked);
     this.#parts.rooms.setFirstPage(page, threads);
     this.#parts.rooms.reloadRoots();
     this.#parts.saved.expire();

@@ -292,12 +292,9 @@ export class Mirror {
    * yet. The mirror reads a watched room that it has not loaded. If the room is
    * archived, {@link get} returns it, but it is not in {@link rooms}.
    *
-   * The user receives no events from a thread without following it. The mirror
-   * reads such a thread again when a reply is added or deleted. Edits and
-   * reactions in the thread appear only then, or after {@link refresh}. If
-   * its root has expired or is hidden, the mirror reads it every 5 seconds. An
-   * archived room has no events either, until a new message makes it active, so
-   * the mirror reads it twice a minute.
+   * A thread that the user does not follow has no events, and neither has an
+   * archived room. The mirror reads them twice a minute, and the thread also when
+   * a reply is added or deleted, or every 5 seconds if its root is unreadable.
    * In both, the mirror reads a message that is being streamed once a second.
    * In a large room, all these reads follow {@link pace}. A new reply does not
    * wait for them, because the event of its root message carries it.
@@ -533,6 +530,11 @@ export class Mirror {
    */
   discard(m: OutgoingMessage) {
     this.#parts.outbox.discard(m);
+  }
+
+  /** @internal The unsent messages by the keys of all rooms and threads. */
+  get outgoing(): ReadonlyMap<string, readonly OutgoingMessage[]> {
+    return this.#parts.outbox.views.byKey;
   }
 
   /**

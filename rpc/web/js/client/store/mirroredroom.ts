@@ -206,6 +206,7 @@ export function createThread(parent: MirroredRoom, seq: bigint): MirroredRoom {
     id: root?.threadId,
     kind: RoomKind.THREAD,
     role: parent.room.role,
+    restriction: parent.room.restriction,
     threadRoot: { roomId: parent.key, seq },
     notificationSettings: { level: NotificationLevel.NONE },
   });

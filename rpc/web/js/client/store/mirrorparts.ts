@@ -96,13 +96,6 @@ export class MirrorParts {
       onFailure: owner.onFailure,
     });
     this.badge = new Badge(this.store, this.rooms, signal);
-    this.roomEvents = new RoomEvents(this.store, {
-      rooms: this.rooms,
-      messages: this.messages,
-      memberMarkers: this.memberMarkers,
-      outbox: this.outbox,
-      typing: this.typing,
-      profiles: this.profiles,
-    });
+    this.roomEvents = new RoomEvents(this.store, this);
   }
 }

@@ -29,13 +29,13 @@ type ChangeView = PendingChange & { settle(isDone: boolean): void };
 export class OutboxViews {
   /** The changes that are waiting or have failed, oldest first. */
   changes: readonly ChangeView[] = [];
+  byKey = new Map<string, readonly OutgoingMessage[]>();
 
   /** Set an entry before its operation leaves the journal. Otherwise another tab has ended it. */
   readonly endings = new Map<string, Ending>();
 
   #listener: OutboxListener;
   #signal: AbortSignal;
-  #outgoing = new Map<string, readonly OutgoingMessage[]>(); // by key
   #messages = new WeakMap<StoredOperation, OutgoingMessage>();
   #views = new Map<string, ChangeView>(); // by operation ID
   #done = new Set<{ change: Change | Withdrawal }>(); // whose events may be missing
@@ -47,7 +47,7 @@ export class OutboxViews {
   }
 
   outgoing(key: string): readonly OutgoingMessage[] {
-    return this.#outgoing.get(key) ?? [];
+    return this.byKey.get(key) ?? [];
   }
 
   /** preview returns a room with the changes that it does not have yet. */
@@ -75,7 +75,7 @@ export class OutboxViews {
   }
 
   #updateMessages(all: StoredOperation<Sending>[], endings: Map<string, Ending>) {
-    const before = this.#outgoing;
+    const before = this.byKey;
     const outgoing = new Map<string, OutgoingMessage[]>();
     for (const op of all) {
       if (!this.#messages.has(op)) this.#messages.set(op, toOutgoing(op));
@@ -85,7 +85,7 @@ export class OutboxViews {
 
     const keys = new Set([...before.keys(), ...outgoing.keys()]);
     const changed = [...keys].filter((key) => !isSameList(before.get(key), outgoing.get(key)));
-    this.#outgoing = new Map([...outgoing].map(([key, now]) => [key, changed.includes(key) ? now : before.get(key)!]));
+    this.byKey = new Map([...outgoing].map(([key, now]) => [key, changed.includes(key) ? now : before.get(key)!]));
     for (const key of changed) {
       const sent = before.get(key)?.flatMap((m) => endings.get(m.request.operationId)?.sent ?? []);
       this.#listener.onOutgoing(key, sent?.[0]);

@@ -4,6 +4,7 @@ import type {
   MemberChanged,
   MessageAppended,
   MessagesHidden,
+  RestrictionChanged,
   SettingsChanged,
 } from "../../gen/raftchat/v1/event_pb.ts";
 import { StreamState, type Message } from "../../gen/raftchat/v1/message_pb.ts";
@@ -48,21 +49,11 @@ interface RoomEventsOptions {
  */
 export class RoomEvents {
   #store: RoomStore;
-  #rooms: RoomLoader;
-  #messages: MessageLoader;
-  #memberMarkers: MemberMarkers;
-  #outbox: Outbox;
-  #typing: TypingTracker;
-  #profiles: ProfileCache;
+  #parts: RoomEventsOptions;
 
-  constructor(store: RoomStore, o: RoomEventsOptions) {
+  constructor(store: RoomStore, parts: RoomEventsOptions) {
     this.#store = store;
-    this.#rooms = o.rooms;
-    this.#messages = o.messages;
-    this.#memberMarkers = o.memberMarkers;
-    this.#outbox = o.outbox;
-    this.#typing = o.typing;
-    this.#profiles = o.profiles;
+    this.#parts = parts;
   }
 
   /** apply changes the store according to an event. Call it in a task. */
@@ -89,12 +80,15 @@ export class RoomEvents {
         return this.#changeSettings(kind.value);
       case "archiveChanged":
         return this.#changeArchive(kind.value.roomId, kind.value.archived);
+      case "restrictionChanged":
+        return this.#changeRestriction(kind.value);
     }
   }
 
   #awaitReceipt(key: string, m: Message) {
     const r = this.#store.get(key);
-    if (r && m.sender === this.#store.user && m.seq > (r.last?.seq ?? 0n)) return this.#outbox.awaitReceipt(r.key);
+    if (r && m.sender === this.#store.user && m.seq > (r.last?.seq ?? 0n))
+      return this.#parts.outbox.awaitReceipt(r.key);
   }
 
   /**
@@ -104,34 +98,34 @@ export class RoomEvents {
    */
   updateOutgoing(key: string, sent?: Message) {
     const r = this.#store.get(key);
-    if (!r) return this.#rooms.reload(key);
+    if (!r) return this.#parts.rooms.reload(key);
 
     if (sent && sent.seq > (r.last?.seq ?? 0n)) {
       this.#store.setThreadId(key, sent.roomId);
       // The events of the messages before it will not count any more.
-      if (sent.keepsReadMarker && !hasReadUpTo(r.room, sent)) this.#rooms.reloadPaced(sent.roomId);
-      this.#store.update(key, { outgoing: this.#outbox.views.outgoing(key) });
+      if (sent.keepsReadMarker && !hasReadUpTo(r.room, sent)) this.#parts.rooms.reloadPaced(sent.roomId);
+      this.#store.update(key, { outgoing: this.#parts.outbox.views.outgoing(key) });
       this.#addMessage(sent);
     }
-    this.#store.publish(key, { outgoing: this.#outbox.views.outgoing(key) });
+    this.#store.publish(key, { outgoing: this.#parts.outbox.views.outgoing(key) });
   }
 
   #addMessage(m: Message, quoted?: Message) {
     const r = this.#store.get(m.roomId);
-    if (!r) return this.#rooms.reload(m.roomId, true);
+    if (!r) return this.#parts.rooms.reload(m.roomId, true);
 
     const { key } = r;
     this.#store.update(key, {
-      ...this.#messages.withNewMessage(r, m),
+      ...this.#parts.messages.withNewMessage(r, m),
       last: r.last && r.last.seq > m.seq ? r.last : m,
       room: withMessage(r.room, m, this.#store.user),
     });
 
-    this.#typing.removeUser(m.roomId, m.sender);
-    if (!m.keepsReadMarker) this.#memberMarkers.move(key, m.sender, m.seq);
+    this.#parts.typing.removeUser(m.roomId, m.sender);
+    if (!m.keepsReadMarker) this.#parts.memberMarkers.move(key, m.sender, m.seq);
     const parent = r.room.threadRoot?.roomId;
-    if (parent && !this.#store.get(parent)) this.#rooms.reload(parent); // for the badge
-    if (m.replyTo) this.#messages.addQuoted(m, quoted);
+    if (parent && !this.#store.get(parent)) this.#parts.rooms.reload(parent); // for the badge
+    if (m.replyTo) this.#parts.messages.addQuoted(m, quoted);
   }
 
   /**
@@ -155,20 +149,20 @@ export class RoomEvents {
     // Only a read finds edits and reactions. A deleted or missing reply has its
     // own topic, so that it need not wait for the next of those reads.
     const expectedReplies = (thread.root?.threadReplies ?? 0n) + (reply ? 1n : 0n);
-    this.#rooms.refreshPaced(key, root.threadReplies === expectedReplies ? "edits" : "replies");
+    this.#parts.rooms.refreshPaced(key, root.threadReplies === expectedReplies ? "edits" : "replies");
   }
 
   #replaceMessage(m: Message, reactions?: { user: string; keys: string[] }) {
     const r = this.#store.get(m.roomId);
     if (!r) {
-      if (m.revision && isMentioned(m, this.#store.user)) this.#rooms.reload(m.roomId); // for the badge
+      if (m.revision && isMentioned(m, this.#store.user)) this.#parts.rooms.reload(m.roomId); // for the badge
       return;
     }
 
     const thread = this.#store.get(threadKey(m));
     const old = r.messages.find((o) => o.seq === m.seq);
     const hasLostSender = old?.sender && !m.sender;
-    if (hasLostSender) this.#profiles.expire(m.roomId, [old.sender]);
+    if (hasLostSender) this.#parts.profiles.expire(m.roomId, [old.sender]);
 
     // A moderator may have removed a reaction of this user.
     const kept = (old ?? thread?.root)?.ownReactions.filter((key) => m.reactions.some((r) => r.key === key)) ?? [];
@@ -179,8 +173,8 @@ export class RoomEvents {
     this.#store.changeMessage(m, ({ text }) => (isOpen && text.startsWith(m.text) ? { ...m, text } : m));
 
     // A reply splits the run of its root, and only a read can count the parts.
-    if (m.deleteTime && m.threadReplies && isInRun(r.messages, m.seq)) this.#rooms.reloadPaced(m.roomId, true);
-    if (mayChangeCounts(r.room, m, this.#store.user, reactions?.user)) this.#rooms.reloadPaced(m.roomId);
+    if (m.deleteTime && m.threadReplies && isInRun(r.messages, m.seq)) this.#parts.rooms.reloadPaced(m.roomId, true);
+    if (mayChangeCounts(r.room, m, this.#store.user, reactions?.user)) this.#parts.rooms.reloadPaced(m.roomId);
   }
 
   /**
@@ -195,7 +189,7 @@ export class RoomEvents {
       return longer ?? m;
     });
 
-    if (hasGap) this.#messages.reloadPaced(appended.roomId, [appended.seq]);
+    if (hasGap) this.#parts.messages.reloadPaced(appended.roomId, [appended.seq]);
   }
 
   #hideMessages({ roomId, seqs }: MessagesHidden) {
@@ -203,7 +197,7 @@ export class RoomEvents {
     const shortensRun = seqs.some((seq) => isInRun(messages, seq));
 
     this.#dropMessages(roomId, (seq) => seqs.includes(seq));
-    this.#rooms.reload(roomId, shortensRun);
+    this.#parts.rooms.reload(roomId, shortensRun);
   }
 
   /** #dropMessages removes the messages that the user can no longer read. */
@@ -220,7 +214,7 @@ export class RoomEvents {
   #moveMarker({ roomId, seq }: MarkerMoved) {
     const r = this.#store.get(roomId);
     if (!r) {
-      if (this.#rooms.hasNextPage) this.#rooms.reload(roomId);
+      if (this.#parts.rooms.hasNextPage) this.#parts.rooms.reload(roomId);
       return;
     }
 
@@ -232,7 +226,7 @@ export class RoomEvents {
     const marker = hasMoved ? seq : room.readSeq;
     this.#store.update(roomId, { room: withPartlyRead(r, marker, this.#store.user) });
     // Only the node knows which of the mentions that edits have added remain.
-    if (room.unreadMentions || !hasAllAfter(r, marker)) this.#rooms.reloadPaced(roomId);
+    if (room.unreadMentions || !hasAllAfter(r, marker)) this.#parts.rooms.reloadPaced(roomId);
   }
 
   /**
@@ -243,10 +237,10 @@ export class RoomEvents {
     const room = this.#store.get(changed.id)?.room;
     // Events were omitted for the messages that become readable.
     const togglesHistory = !room?.rules?.hideHistory !== !changed.rules?.hideHistory;
-    if (!room || togglesHistory) return this.#rooms.reload(changed.id, true);
-    if (changed.deleteTime) return this.#rooms.reload(changed.id);
+    if (!room || togglesHistory) return this.#parts.rooms.reload(changed.id, true);
+    if (changed.deleteTime) return this.#parts.rooms.reload(changed.id);
 
-    if (imported) this.#rooms.reloadPaced(room.id, true);
+    if (imported) this.#parts.rooms.reloadPaced(room.id, true);
     if (room.firstSeq !== changed.firstSeq) this.#expireMessages(changed);
 
     const { name, displayName, topic, avatarUri, avatarFromHost, data, rules, members, hidesAudience } = changed;
@@ -254,20 +248,20 @@ export class RoomEvents {
     this.#store.update(room.id, { room: { ...room, ...shared, keepsVersions: changed.keepsVersions } });
 
     // The event may stand for the changes of members.
-    this.#memberMarkers.reload([room.id]);
+    this.#parts.memberMarkers.reload([room.id]);
   }
 
   #expireMessages({ id, firstSeq }: Room) {
     this.#dropMessages(id, (seq) => seq < firstSeq);
     // Only the node knows the counts, and the threads that have remained.
-    this.#rooms.reloadPaced(id);
+    this.#parts.rooms.reloadPaced(id);
   }
 
   #changeMember({ roomId, member }: MemberChanged) {
     if (member!.role === MemberRole.NONE) this.#expireProfile(roomId, member!.name);
 
     // The event lacks the old role, so only the node knows the member count.
-    if (member!.name !== this.#store.user) return this.#rooms.reloadPaced(roomId);
+    if (member!.name !== this.#store.user) return this.#parts.rooms.reloadPaced(roomId);
 
     // The user may have left the room and joined it again. The events
     // between never arrive, so the old messages may be stale. A user who
@@ -276,7 +270,7 @@ export class RoomEvents {
     if (member!.role === MemberRole.MEMBER)
       this.#store.update(roomId, { messages: [], complete: false, current: true });
 
-    this.#rooms.reload(roomId, true);
+    this.#parts.rooms.reload(roomId, true);
   }
 
   /**
@@ -285,22 +279,27 @@ export class RoomEvents {
    */
   #expireProfile(roomId: string, user: string) {
     const r = this.#store.get(roomId);
-    if (r) this.#profiles.expire(roomId, user ? [user] : heldMessages(r).flatMap(namedUsers));
+    if (r) this.#parts.profiles.expire(roomId, user ? [user] : heldMessages(r).flatMap(namedUsers));
   }
 
   #changeSettings({ roomId, notificationSettings }: SettingsChanged) {
     const room = this.#store.get(roomId)?.room;
     // A user who begins to follow a thread has missed its events.
-    if (!room || room.threadRoot) return this.#rooms.reload(roomId, true);
+    if (!room || room.threadRoot) return this.#parts.rooms.reload(roomId, true);
 
     this.#store.update(roomId, { room: { ...room, notificationSettings } });
   }
 
+  #changeRestriction({ roomId, restriction }: RestrictionChanged) {
+    for (const r of [this.#store.get(roomId), ...this.#store.selectThreads(roomId)])
+      if (r) this.#store.update(r.key, { room: { ...r.room, restriction } });
+  }
+
   #changeArchive(roomId: string, archived: boolean) {
     // The room may have changed while it was archived.
-    if (!archived) return this.#rooms.reload(roomId, true);
+    if (!archived) return this.#parts.rooms.reload(roomId, true);
 
     this.#store.setArchived(roomId);
-    if (!this.#store.get(roomId)) this.#rooms.cancelReload(roomId);
+    if (!this.#store.get(roomId)) this.#parts.rooms.cancelReload(roomId);
   }
 }

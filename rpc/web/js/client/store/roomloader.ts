@@ -55,12 +55,7 @@ export class RoomLoader {
   #client: Client;
   #store: RoomStore;
   #tasks: TaskQueue;
-  #messages: MessageLoader;
-  #memberMarkers: MemberMarkers;
-  #ownMarkers: OwnMarkers;
-  #pacer: Pacer;
-  #pageSize: number;
-  #onFailure: (err: unknown) => void;
+  #options: RoomLoaderOptions;
   #nextPage = ""; // token of the rooms that are not loaded
   #unreadPage?: string; // token of the unread ones among them; "" for the first page
 
@@ -74,12 +69,7 @@ export class RoomLoader {
     this.#client = client;
     this.#store = store;
     this.#tasks = tasks;
-    this.#messages = o.messages;
-    this.#memberMarkers = o.memberMarkers;
-    this.#ownMarkers = o.ownMarkers;
-    this.#pacer = o.pacer;
-    this.#pageSize = o.pageSize;
-    this.#onFailure = o.onFailure;
+    this.#options = o;
   }
 
   /**
@@ -88,7 +78,7 @@ export class RoomLoader {
    */
   async readFirstPage(signal: AbortSignal): Promise<FirstPage> {
     const loaded = this.#store.rooms.map((r) => r.key);
-    const pageSize = Math.max(this.#pageSize, loaded.length);
+    const pageSize = Math.max(this.#options.pageSize, loaded.length);
     let { rooms, nextPageToken, cursor } = await this.#client.rooms.listRooms({ pageSize }, { signal });
 
     // A response has at most 500 rooms, and each omitted room would cost a call.
@@ -164,7 +154,7 @@ export class RoomLoader {
   loadNextPage(): Promise<void> {
     return this.#tasks.run(async () => {
       if (!this.#nextPage) return;
-      const pageSize = Math.max(this.#pageSize, Math.min(this.#store.rooms.length, maxGrownPage));
+      const pageSize = Math.max(this.#options.pageSize, Math.min(this.#store.rooms.length, maxGrownPage));
       const page = await this.#client.rooms.listRooms({ pageSize, pageToken: this.#nextPage });
 
       this.#nextPage = page.nextPageToken;
@@ -215,16 +205,16 @@ export class RoomLoader {
   /** refreshPaced is refresh for a cause that all members have in common. */
   refreshPaced(key: string, topic: "replies" | "edits") {
     const roomId = this.#store.get(key)?.room.id || key;
-    this.#pacer.run(roomId, topic, () => this.refresh(key));
+    this.#options.pacer.run(roomId, topic, () => this.refresh(key));
   }
 
   /** reloadPaced is reload for a cause that all members have in common. */
   reloadPaced(roomId: string, withMessages = false) {
     if (!this.#store.isLarge(roomId)) return this.reload(roomId, withMessages);
 
-    this.#pacer.run(roomId, withMessages ? "messages" : "room", async () => {
+    this.#options.pacer.run(roomId, withMessages ? "messages" : "room", async () => {
       // The node would otherwise count mentions that the user has read long ago.
-      await this.#ownMarkers.send(roomId);
+      await this.#options.ownMarkers.send(roomId);
       this.reload(roomId, withMessages);
     });
   }
@@ -233,13 +223,16 @@ export class RoomLoader {
   reloadNaming(users: string[]): Promise<void> {
     for (const { key, room } of this.#store.rooms)
       if ([room.peer, ...room.otherMembers].some((user) => users.includes(user))) this.reload(key);
-    return this.#tasks.run(() => this.#messages.reloadNaming(users));
+    return this.#tasks.run(() => this.#options.messages.reloadNaming(users));
   }
 
   /** reload schedules a new read of a room after reloadDelay. */
   reload(key: string, withMessages = false) {
     if (!this.#stale.size)
-      setTimeout(() => this.#tasks.run(() => this.#reloadAll()).catch((err) => this.#onFailure(err)), reloadDelay);
+      setTimeout(
+        () => this.#tasks.run(() => this.#reloadAll()).catch((err) => this.#options.onFailure(err)),
+        reloadDelay,
+      );
     this.#stale.set(key, withMessages || !!this.#stale.get(key));
   }
 
@@ -303,18 +296,18 @@ export class RoomLoader {
     const old = this.#store.get(key);
     this.#store.setRoom(room, withMessages);
     const isShown = canRead(room) && this.#store.watched.includes(key);
-    if (withMessages && isShown) await this.#tasks.retryOptional(() => this.#messages.reloadWindow(key));
+    if (withMessages && isShown) await this.#tasks.retryOptional(() => this.#options.messages.reloadWindow(key));
 
     if (room.threadRoot) {
       const r = this.#store.get(key);
       if (r && !r.root) await this.#loadRoots(room.threadRoot.roomId, [r]);
-      if (withMessages) this.#memberMarkers.reload([key]);
+      if (withMessages) this.#options.memberMarkers.reload([key]);
       return;
     }
 
     if (room.archived) this.#store.setArchived(key);
     if (!this.#store.get(key)) return;
-    this.#memberMarkers.reload([key]);
+    this.#options.memberMarkers.reload([key]);
 
     // The user gains or loses threads together with a room or its history. No
     // events report that, so the threads are read again.

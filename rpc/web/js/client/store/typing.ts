@@ -40,6 +40,10 @@ export class TypingTracker {
     if (!old) this.#onChange(roomId, [...timers.keys()]);
   }
 
+  removeUsers(users: readonly string[]) {
+    for (const roomId of this.#timers.keys()) for (const user of users) this.removeUser(roomId, user);
+  }
+
   removeUser(roomId: string, user: string) {
     const timers = this.#timers.get(roomId);
     if (!timers?.has(user)) return;

@@ -4,8 +4,8 @@ import type { MirrorParts } from "./mirrorparts.ts";
 /** The milliseconds between two reads of a thread that nothing reports on. */
 const pollInterval = 5000;
 
-/** The milliseconds between two reads of a watched room that is archived. */
-const archivePollInterval = 30_000;
+/** The milliseconds between two reads of an archived room, or of a thread that the user does not follow. */
+const silentPollInterval = 30_000;
 
 /** The milliseconds between two reads of a growing message without events. */
 const openPollInterval = 1000;
@@ -44,13 +44,12 @@ function startPolls({ store, rooms, messages, visibility, signal }: MirrorParts,
   const pollReplies = () => {
     if (parseThreadKey(key) && !store.get(key)?.root) rooms.refreshPaced(key, "replies");
   };
-  // A deletion does not make an archived room active.
-  const pollArchived = () => {
-    if (store.get(key)?.room.archived && !visibility.isHidden) rooms.refresh(key);
+  const pollSilent = () => {
+    if (!visibility.isHidden) rooms.refreshPaced(key, "edits");
   };
   const timers = [
     setInterval(pollReplies, pollInterval),
-    setInterval(pollArchived, archivePollInterval),
+    setInterval(pollSilent, silentPollInterval),
     setInterval(() => messages.reloadOpen(key), openPollInterval),
   ];
 
