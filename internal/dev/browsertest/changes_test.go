@@ -215,6 +215,7 @@ func TestChanges_Dialogs(t *testing.T) {
 
 	tab.click("button.title", "")
 	tab.click("chat-details button", "Delete room")
+	tab.sees("dialog", "All its messages")
 	setOffline(t, tab, true)
 	tab.click("dialog button", "Delete room")
 	tab.sees("dialog .status", "Waiting for connection")

@@ -93,7 +93,7 @@ func TestEffects_Losses(t *testing.T) {
 
 	// The other member goes while the dialog is open.
 	page.click("chat-details button", "Leave room")
-	page.sees("dialog", "All other members are read-only")
+	page.sees("dialog", "The room will have no owner")
 	must.Do(ann.Ban(ctx, room.ID, ben.name))
 	page.click("dialog button", "Leave")
 	page.sees("dialog", "You are the last member, so the room will be deleted")

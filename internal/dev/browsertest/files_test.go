@@ -201,6 +201,9 @@ func TestFiles_Avatar(t *testing.T) {
 	tab.sees("dialog", "format is not supported")
 	choose(`new File([await new OffscreenCanvas(900, 300).getContext("2d").canvas.convertToBlob()], "cat.png")`)
 	tab.waitFor(`$(".avatar img")?.naturalWidth === 256 && $(".avatar img").naturalHeight === 256`)
+	tab.expect(`ui.session.mirror.account.avatarUri`, "")
+	tab.submit("Profile")
+	tab.waitFor(`$("button.account img")?.naturalWidth === 256`)
 }
 
 // TestFiles_Photos: photos have their size before they load and after they

@@ -124,7 +124,7 @@ func TestPanel_Members(t *testing.T) {
 	page.expect(offers, "Edit name and topic…,Room settings…,Leave room…,Delete room…")
 	page.chooseForMember(ben, "Transfer ownership")
 	page.click("dialog button", "Transfer ownership")
-	page.waitFor(offers + ` === "Edit name and topic…,Leave room…"`)
+	page.waitFor(offers + ` === "Edit name and topic…,Slow mode…,Leave room…"`)
 	page.click("chat-details button", "Leave room")
 	page.click("dialog button", "Leave")
 	page.misses("chat-panel, dialog, textarea", "")
@@ -216,6 +216,7 @@ func TestPanel_Collections(t *testing.T) {
 func TestPanel_Rules(t *testing.T) {
 	pages.enter(t)
 	ann, _, room := newPair(t)
+	room.importOldMessage(ann)
 	page := ann.open(room.tag())
 	page.run(`const rules = { send: 4, slowMode: { seconds: 7n, nanos: 5e8 }, retention: { seconds: 365n * 86400n } };
 	  await chat.rooms.updateRoom({ roomId: %q, rules })`, room.ID)
@@ -314,5 +315,6 @@ func TestPrivacy_Profile(t *testing.T) {
 	page.click("dialog [name=hidePresence]", "")
 	page.fill("dialog [name=displayName]", "Ann Lee")
 	page.sees("button.account", "Ann Lee @"+ann.name)
-	page.expect(`chat.accounts.getOwnAccount({}).then(({ account: { privacy: p } }) => [p.hidePresence, p.hideReadMarkers])`, "true,false")
+	page.expect(`chat.accounts.getOwnAccount({}).then(({ account: { privacy: p, avatarUri } }) =>
+	  [p.hidePresence, p.hideReadMarkers, avatarUri])`, "true,false,")
 }

@@ -28,16 +28,23 @@ func TestReach_Rooms(t *testing.T) {
 	favorite := s.newKeyRoom("Old favorite", ann)
 	must.Do(ann.UpdateNotificationSettings(ctx, favorite.ID, client.NotificationSettings{Favorite: true}))
 	s.newKeyRoom("Old notes", ann)
+	s.newKeyRoom("Project 20", ann)
+	ben.send(s.newKeyRoom("Old question", ann, ben), "anybody?")
 	must.Do(ann.Archive(ctx, must.Get(ann.CreatePrivateRoom(ctx, "summer-party")).ID))
 	for i := range 260 {
-		must.Get(s.node.Admin().EnsureRoom(ctx, admin.Room{Key: fmt.Sprint(ann.name, i), Members: []string{ann.name}}))
+		room := admin.Room{Key: fmt.Sprint(ann.name, i), DisplayName: fmt.Sprint("Project ", 100+i), Members: []string{ann.name}}
+		must.Get(s.node.Admin().EnsureRoom(ctx, room))
 	}
 
 	tab := ann.open(`<chat-app></chat-app>`)
 	tab.sees("chat-rooms .entry", "Old favorite")
+	tab.sees("chat-rooms .entry.unread", "Old question")
 	tab.misses("chat-rooms .entry", "Old notes")
 	tab.click("chat-rooms .more", "Show more rooms")
 	tab.sees("chat-rooms .entry", "Old notes")
+
+	tab.write("chat-rooms input", "project 20")
+	tab.waitFor(`$$("chat-finder .result").length > 10 && $("chat-finder .result .label").textContent === "Project 20"`)
 
 	tab.write("chat-rooms input", "#summer-party")
 	tab.sees("chat-finder .result", "Archived")

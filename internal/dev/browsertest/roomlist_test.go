@@ -7,6 +7,7 @@ import (
 	"github.com/alecthomas/assert/v2"
 
 	"example.com/chat"
+	"example.com/chat/rpc/admin"
 	"example.com/chat/rpc/client"
 )
 
@@ -237,4 +238,72 @@ func TestRoomList_Preview(t *testing.T) {
 		ben.sendDraft(client.ToRoom(room.ID), client.Draft{Attachments: files})
 		tab.sees(".preview", want)
 	}
+}
+
+// TestRoomList_Counts: the rows show what the badge counts, and a mark for the rest.
+func TestRoomList_Counts(t *testing.T) {
+	pages.enter(t)
+	ctx := t.Context()
+	ann, ben, room := newPair(t)
+	root := ann.send(room, "lunch?")
+	ben.sendMany(room, 2)
+	ben.sendDraft(client.ToThread(room.ID, root), client.Draft{Text: "at noon"})
+
+	tab := ann.open(`<chat-room-list></chat-room-list><chat-unread></chat-unread>`)
+	shows := func(level client.NotificationLevel, want string) {
+		t.Helper()
+		assert.NoError(t, ann.UpdateNotificationSettings(ctx, room.ID, client.NotificationSettings{Level: level}))
+		tab.waitFor(`[$("chat-unread").count, $$(".entry.unread").length, ...$$(".entry .count").map((e) => e.textContent || ".")]
+		  .join(" ") === %q`, want)
+	}
+
+	shows(client.NotifyMentions, "1 1 1 .")
+	shows(client.NotifyNone, "0 0 . .")
+	ben.sendDraft(client.ToRoom(room.ID), client.Draft{Text: "@" + ann.name, Mentions: []string{ann.name}})
+	shows(client.NotifyMentions, "2 2 @1 1")
+	shows(client.NotifyAll, "4 2 @ 3 1")
+	tab.screenshot("list-counts")
+
+	// A blocked user stops typing at once, and not after six seconds.
+	assert.NoError(t, ben.SendSignal(ctx, client.ToRoom(room.ID), "typing", nil))
+	tab.sees(".preview", "is typing")
+	assert.NoError(t, ann.Block(ctx, ben.name))
+	tab.waitFor(`ui.session.mirror.blocked.length`)
+	tab.expect(`ui.session.mirror.rooms[0].typing`, "")
+}
+
+// TestRoomList_Closed: the answer in a closed room stays in the list until it is
+// read, and its members still see each other. The archive follows other devices.
+func TestRoomList_Closed(t *testing.T) {
+	pages.enter(t)
+	ctx := t.Context()
+	s := startSite(t, hostUsers(map[string]string{"u1": "Sam", "u2": "Alice Roy"}), func(o *chat.Options) { o.PublicDirectory = false })
+	sam, alice := s.newUserNamed("u1"), s.newUserNamed("u2")
+	order := s.newKeyRoom("Order 3", sam, alice)
+	sam.send(order, "sold out")
+	closed := admin.Room{Key: order.Key, Archived: new(true), Rules: &client.Rules{Send: client.RoleNobody}}
+	_, err := s.node.Admin().EnsureRoom(ctx, closed)
+	assert.NoError(t, err)
+
+	buyer := alice.open(appTag)
+	buyer.click(".entry.unread", "sold out")
+	buyer.sees(".topic", "Archived")
+	buyer.misses(".entry", "sold out")
+	buyer.hasOnce("sold out")
+
+	tab := sam.open(appTag)
+	tab.write("chat-rooms input", "alice")
+	tab.click(".result", "Alice Roy Order 3")
+	tab.sees(".topic", "online")
+	tab.sees(".receipt", "Read by Alice Roy")
+	tab.click("button.title", "")
+	tab.sees("chat-members li", "Alice Roy")
+	tab.misses("chat-members", "Only moderators")
+
+	tab.click("chat-rooms .icon", "Show archived rooms")
+	tab.sees(".result", "Order 3")
+	assert.NoError(t, sam.Unarchive(ctx, order.ID))
+	tab.sees("chat-finder", "No archived rooms")
+	assert.NoError(t, sam.Archive(ctx, order.ID))
+	tab.sees(".result", "Order 3")
 }

@@ -174,6 +174,15 @@ func TestLists_WithoutEvents(t *testing.T) {
 	must.Do(ben.Delete(ctx, room.ID, seq))
 	tab.run(`tick()`)
 	tab.misses("chat-collection li, .row", "4711")
+
+	// An edit in a thread that the user does not follow has no event either.
+	root := ben.send(room, "lunch?")
+	reply := must.Get(ben.Send(ctx, client.ToThread(room.ID, root), client.Draft{Text: "at noon"}))
+	tab.click(".replies", "1 reply")
+	tab.sees(".thread .row", "at noon")
+	must.Get(ben.Edit(ctx, reply.RoomID, reply.Seq, client.Draft{Text: "at one"}))
+	tab.run(`tick()`)
+	tab.sees(".thread .row", "at one")
 }
 
 // TestLists_Saved: the list and the menu follow the saves of each device.

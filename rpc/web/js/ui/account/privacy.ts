@@ -1,17 +1,25 @@
-import { reason, rejectionOf, type Message, type Privacy } from "chat-client";
+import {
+  reason,
+  rejectionOf,
+  timestampDate,
+  toRoom,
+  type Message,
+  type MirroredMessage,
+  type Privacy,
+} from "chat-client";
 import { css, html, nothing } from "lit";
 import { repeat } from "lit/directives/repeat.js";
 import { ask, type Field, type Submit } from "../widgets/dialog.ts";
 import { ChatElement, define } from "../core/element.ts";
 import { explain } from "../core/errors.ts";
-import { t, type Strings } from "../core/locale.ts";
+import { formatDayAndTime, t, type Strings } from "../core/locale.ts";
 import type { MenuItem } from "../widgets/menu.ts";
 import { listStyles, renderEmpty, renderUser } from "../widgets/pages.ts";
 import { openPanel } from "../widgets/panel.ts";
-import { isolate, nameText, renderAvatar, shortName } from "../core/person.ts";
+import { displayName, isolate, loadNames, nameText, renderFace, senderName, shortName } from "../core/person.ts";
 import { uploadAvatar } from "../media/photo.ts";
 import { showProgress } from "../widgets/progress.ts";
-import { blockedPartner, isDirect } from "../core/room.ts";
+import { blockedPartner, isDirect, muteIn } from "../core/room.ts";
 import { operation, session } from "../core/session.ts";
 
 /** The browser may ask the user before a download, so its URL lasts a while. */
@@ -19,6 +27,9 @@ const downloadLifeMs = 60_000;
 
 /** The number of recent rooms in which a report looks for a blocked user. */
 const maxReportRooms = 10;
+
+/** The number of messages of a deleted run among which a report can choose. */
+const maxReportChoices = 100;
 
 /** editProfile lets the user change the profile and the privacy settings. */
 export async function editProfile(from: Element) {
@@ -33,11 +44,15 @@ export async function editProfile(from: Element) {
     type: "checkbox",
     value: !!account.privacy?.[name],
   });
+  // Others would see a new name or picture beside the user's earlier messages.
+  const isFrozen = !!muteIn() || session.mirror.rooms.some(({ room }) => room.restriction);
+  const nameHint = account.nameIsId ? "" : t("profileNameHint", { name: isolate(`@${account.name}`) });
   const nameField = {
     name: "displayName",
     label: t("profileName"),
     value: account.displayName,
-    hint: account.nameIsId ? "" : t("profileNameHint", { name: isolate(`@${account.name}`) }),
+    readOnly: isFrozen,
+    hint: isFrozen ? t("profileFrozen") : nameHint,
   };
   const isHostName = account.displayNameFromHost || account.nameIsId;
   const showsContacts = session.usersStartConversations || account.privacy?.rejectNewContacts;
@@ -49,16 +64,24 @@ export async function editProfile(from: Element) {
   ];
 
   const mayChangeAvatar = !account.avatarFromHost && session.limits?.storesFiles;
-  const text = mayChangeAvatar ? html`<chat-own-avatar></chat-own-avatar>` : "";
-  ask(root, { title: t("profileTitle"), text, fields, action: t("save") }, (values, op) => {
+  const avatar = Object.assign(new OwnAvatar(), { isFrozen });
+  const question = { title: t("profileTitle"), text: mayChangeAvatar && avatar, fields, action: t("save") };
+  ask(root, question, async (values, op) => {
     // Another session may have changed the other fields in the meantime.
     const changed = fields.filter(({ name, value }) => values[name] !== value);
-    return op.accounts.updateAccount(Object.fromEntries(changed.map(({ name }) => [name, values[name]])));
+    const changes = Object.fromEntries(changed.map(({ name }) => [name, values[name]]));
+    await op.accounts.updateAccount({ ...changes, avatarUri: await avatar.chosenUri });
   });
 }
 
-/** OwnAvatar shows the picture of the user, and changes it immediately. */
+/** OwnAvatar shows the picture of the user, or the one that the user has chosen for it. */
 class OwnAvatar extends ChatElement {
+  /** The address of the chosen picture once it is uploaded, "" for no picture, or undefined for the old one. */
+  chosenUri?: Promise<string | undefined>;
+
+  /** Whether the user can only remove the picture. */
+  isFrozen = false;
+
   static styles = css`
     chat-own-avatar {
       --size: 56px;
@@ -70,9 +93,6 @@ class OwnAvatar extends ChatElement {
     }
     chat-own-avatar .avatar {
       margin-inline-end: 6px;
-    }
-    chat-own-avatar .avatar[data-presence]::after {
-      display: none;
     }
     chat-own-avatar .button {
       padding: 5px 11px;
@@ -88,17 +108,22 @@ class OwnAvatar extends ChatElement {
   `;
 
   #status: unknown = nothing;
+  #shownUri?: string; // the result of chosenUri
 
   async #change(file?: File) {
     this.#setStatus(file ? t("profileUploading") : nothing);
-    try {
-      const { accounts } = operation();
-      const avatarUri = file ? (await uploadAvatar(file)).uri : "";
-      await accounts.updateAccount({ avatarUri });
-      this.#setStatus(nothing);
-    } catch (err) {
-      this.#setStatus(html`<span class="error">${explain(err)}</span>`);
-    }
+    const choice = file ? uploadAvatar(file).then(({ uri }) => uri) : Promise.resolve("");
+    this.chosenUri = choice;
+
+    const result = await choice.then(
+      (uri) => ({ uri, error: "" }),
+      (err) => ({ uri: this.#shownUri, error: explain(err) }),
+    );
+    if (choice !== this.chosenUri) return;
+
+    this.#shownUri = result.uri;
+    this.chosenUri = Promise.resolve(result.uri);
+    this.#setStatus(result.error ? html`<span class="error">${result.error}</span>` : nothing);
   }
 
   #setStatus(status: unknown) {
@@ -119,11 +144,13 @@ class OwnAvatar extends ChatElement {
       void this.#change();
     };
 
-    return html`${renderAvatar(session.user)}
+    const { account } = session.mirror;
+    const avatarUri = this.#shownUri ?? account?.avatarUri;
+    return html`${renderFace(session.user, displayName(account) || shortName(session.user), { avatarUri })}
       <input type="file" accept="image/*" hidden @change=${this.#choose} />
-      <button type="button" class="button" @click=${pick}>${t("profilePicture")}</button>
+      <button type="button" class="button" ?hidden=${this.isFrozen} @click=${pick}>${t("profilePicture")}</button>
       ${
-        session.mirror.account?.avatarUri
+        avatarUri
           ? html`<button type="button" class="button" @click=${remove}>${t("profileNoPicture")}</button>`
           : nothing
       }
@@ -149,6 +176,31 @@ export function reportMessage(from: Element, { roomId, seq, sender }: Message) {
     if (block) await op.accounts.blockAccount({ user: sender });
     await op.messages.reportMessage({ roomId, seq, reason });
   });
+}
+
+/**
+ * reportDeleted is reportMessage for a deleted message, which the record of its
+ * room still has. For a run of them, the user chooses by sender and time.
+ */
+export async function reportDeleted(from: Element, last: MirroredMessage) {
+  const { roomId, seq, deletedRun } = last;
+  if (!deletedRun) return reportMessage(from, last);
+
+  const root = from.getRootNode();
+  const range = { afterSeq: deletedRun.firstSeq - 1n, beforeSeq: seq + 1n, pageSize: maxReportChoices };
+  const page = await session.client.messages.listMessages({ target: toRoom(roomId), ...range });
+  const messages = page.messages.filter((m) => m.sender !== session.user);
+  if (!messages.length) throw new Error(t("reportOnlyOwn"));
+  await loadNames(messages.map((m) => m.sender));
+
+  const toOption = (m: Message): [string, string] => [
+    `${m.seq}`,
+    `${senderName(m)} · ${formatDayAndTime(timestampDate(m.createTime!))}`,
+  ];
+  const choice = { name: "seq", type: "select", label: t("reportWhich"), options: messages.map(toOption) };
+  askForReport(root, t("reportText"), [choice], ({ seq, reason }, op) =>
+    op.messages.reportMessage({ roomId, seq: BigInt(seq), reason }),
+  );
 }
 
 /**
@@ -183,7 +235,7 @@ function likelyRooms(user: string): string[] {
   return [...direct, ...groups].map((room) => room.id);
 }
 
-function askForReport(from: Element, text: string, more: Field[], send: Submit) {
+function askForReport(from: Node, text: string, more: Field[], send: Submit) {
   const root = from.getRootNode();
   const fields = [{ name: "reason", type: "textarea", label: t("reportReason") }, ...more];
   ask(root, { title: t("reportTitle"), text, fields, action: t("reportAction"), danger: true }, async (values, op) => {

@@ -11,7 +11,7 @@ import { ChatElement, define, isTouch } from "../core/element.ts";
 import { isComposing } from "../core/input.ts";
 import type { Outcome, Recording } from "./recording.ts";
 import { pickEmoji } from "../emoji/emoji.ts";
-import { explain, explainEdit, loaded } from "../core/errors.ts";
+import { explain, explainEdit, isOutage, loaded } from "../core/errors.ts";
 import { icon, iconButton, type Icon } from "../core/icons.ts";
 import { loadExtras } from "../core/extras.ts";
 import { retry } from "../core/lazy.ts";
@@ -19,9 +19,11 @@ import { withoutLinkPreview } from "../media/linkpreview.ts";
 import { t } from "../core/locale.ts";
 import { summarize } from "../message/message.ts";
 import { displayName, hasID, isolate, listNames, nameText, senderName } from "../core/person.ts";
+import { afterReconnection } from "../core/reconnection.ts";
+import { listTerms } from "../core/restriction.ts";
 import { covers } from "../message/rows.ts";
 import { renderStop } from "./stop.ts";
-import { addressee, blockedPartner, isDirect, maySend, parentRoom } from "../core/room.ts";
+import { addressee, blockedPartner, isDirect, maySend, muteIn, parentRoom } from "../core/room.ts";
 import { excess, pause, saveEdit, send, trim } from "./sending.ts";
 import { session } from "../core/session.ts";
 import type { Suggestion, Suggestions } from "./suggestions.ts";
@@ -64,6 +66,13 @@ export class Composer extends ChatElement implements ComposerElement {
   #asText = new WeakMap<Upload, Typed>(); // returns if its file is removed
   #chooser?: HTMLInputElement; // iOS may free it while the user chooses
   #timer?: ReturnType<typeof setTimeout>; // of the countdown in a slow mode
+
+  constructor() {
+    super();
+    afterReconnection(this, () => {
+      if (isOutage(this.#error)) this.#error = "";
+    });
+  }
 
   /** reply lets the next message quote a message. */
   reply(message: Message) {
@@ -124,7 +133,7 @@ export class Composer extends ChatElement implements ComposerElement {
     this.performUpdate();
     const isMeant = !room || room === this.key || room === session.mirror.get(this.key)?.room.key;
     const isShown = this.#field?.checkVisibility({ visibilityProperty: true });
-    if (!isMeant || !isShown || this.#field.disabled || recordings.has(this.#draft)) return false;
+    if (!isMeant || !isShown || this.#field.disabled || this.#draft.hasRecording) return false;
 
     // Chromium would undo the text together with what the user has typed before.
     const { selectionStart, selectionEnd } = this.#field;
@@ -186,6 +195,10 @@ export class Composer extends ChatElement implements ComposerElement {
 
   get #typed(): Typed {
     return this.#draft.edit ?? this.#draft.typed;
+  }
+
+  get #mute() {
+    return muteIn(parentRoom(this.key));
   }
 
   get #pause(): number {
@@ -254,7 +267,7 @@ export class Composer extends ChatElement implements ComposerElement {
       ${this.#suggestions?.render((s) => this.#complete(s))}
       <div class="notice" role="alert">${this.#renderNotice(rejection)}</div>
       ${rejection || this.key.includes("/") ? nothing : html`<slot name="composer"></slot>`}
-      ${rejection ? keyed(this.key, renderAddition(this, "readOnlyNotice", parentRoom(this.key))) : nothing}
+      ${rejection && !this.#mute ? keyed(this.key, renderAddition(this, "readOnlyNotice", parentRoom(this.key))) : nothing}
       <form part="composer" class=${text || draft.uploads.length ? nothing : "blank"} @submit=${submit}>
         ${this.#renderSubject()} ${draft.edit ? nothing : renderUploads(draft.uploads, (u) => this.#remove(u))}
         ${draft.edit ? nothing : renderOriginalChoice(draft.uploads, () => draft.change({}))}
@@ -282,6 +295,7 @@ export class Composer extends ChatElement implements ComposerElement {
   #describeRejection(): string {
     const room = parentRoom(this.key);
     if (!room || maySend(this.key)) return "";
+    if (this.#mute) return t(this.#mute.roomId ? "youAreMuted" : "youAreMutedEverywhere");
     if (blockedPartner(room)) return t("peerBlocked", { name: nameText(blockedPartner(room)) });
     if (isDirect(room)) return t("peerDeleted");
     return t(room.id === this.key ? "mayNotSend" : "mayNotReply");
@@ -290,6 +304,12 @@ export class Composer extends ChatElement implements ComposerElement {
   #renderNotice(rejection: string) {
     const { text } = this.#typed;
     const count = excess(trim(text));
+    if (rejection && this.#mute) {
+      return html`<div class="mute" part="mute-notice"><b>${rejection}</b>${listTerms(this.#mute).map(
+        (term) => html` <div>${term}</div>`,
+      )}</div>`;
+    }
+
     // A text hides the placeholder, which has the rejection.
     if (text && rejection) return html`<p class="error rejection">${rejection}</p>`;
     if (this.#error) return html`<p class="error">${this.#error}</p>`;
@@ -519,10 +539,11 @@ export class Composer extends ChatElement implements ComposerElement {
   async #record() {
     const draft = this.#draft;
     const module = await loaded(loadRecording()).catch((err) => this.#fail(explain(err)));
-    if (!module || draft !== this.#opened || !this.#offersVoice || recordings.has(draft)) return;
+    if (!module || draft !== this.#opened || !this.#offersVoice || draft.hasRecording) return;
 
     const recording = new module.Recording(this, draft);
     recordings.set(draft, recording);
+    draft.hasRecording = true;
     this.#fail("");
     this.focus();
     void recording.start();
@@ -531,6 +552,8 @@ export class Composer extends ChatElement implements ComposerElement {
   /** endRecording is called once by each recording, and sends its file. */
   endRecording(draft: Draft, { file, error = "" }: Outcome) {
     recordings.delete(draft);
+    draft.hasRecording = false;
+    session.notify(); // for the list of rooms
     if (file) draft.addFile(file);
     draft.notify();
     if (draft !== this.#opened) return;

@@ -30,8 +30,23 @@ export const composerStyles = css`
   }
   /* The page's notice replaces our reason, and the field unless it has a draft. */
   chat-composer:has(> chat-addition slot) .rejection,
+  chat-composer:has(.mute) form.blank,
   chat-composer > chat-addition:has(slot) + form.blank {
     display: none;
+  }
+  chat-composer .mute {
+    max-height: 9em;
+    margin-bottom: 4px;
+    padding: 9px 12px;
+    overflow: hidden auto;
+    border: 1px solid var(--line);
+    border-radius: calc(var(--radius) * 1.5);
+    background: var(--side);
+    overflow-wrap: anywhere;
+  }
+  chat-composer .mute div {
+    color: var(--soft);
+    font-size: 0.9em;
   }
   chat-composer > slot {
     display: flex;

@@ -72,6 +72,9 @@ export class Draft implements Content {
   /** An edit takes the place of the other content until it ends. */
   edit?: Edit;
 
+  /** Whether a voice message waits for Send or Delete. It is not stored. */
+  hasRecording = false;
+
   /** The listeners are called after each change. */
   readonly listeners = new Set<() => void>();
   readonly key: string;
@@ -98,6 +101,17 @@ export class Draft implements Content {
   /** Whether the session of the draft goes on. */
   get isActive() {
     return session.state === "open" && session.mirror === this.mirror;
+  }
+
+  /** The text that the user has written: that of a changed edit, or else of a new message. */
+  get text() {
+    const { edit, typed } = this;
+    return (edit && edit.text !== edit.original ? edit : typed).text.trim();
+  }
+
+  /** Whether the user has made something that is not sent. */
+  get hasContent() {
+    return !!this.text || this.uploads.length > 0 || this.hasRecording;
   }
 
   /** Whether the end of the page would lose something. */
@@ -329,6 +343,13 @@ export function findDraft(key: string): Draft | undefined {
   return session.storage.getItem(prefix + key) ? draftOf(key) : drafts.get(key);
 }
 
+/** listUnsent returns the keys of the rooms and threads with a draft or an unsent message. */
+export function listUnsent(): Set<string> {
+  watchSession();
+  const drafted = [...drafts.values()].filter((draft) => draft.hasContent).map((draft) => draft.key);
+  return new Set([...drafted, ...session.mirror.outgoing.keys()]);
+}
+
 /** watchSession loads the drafts of a new session, and follows its cluster. */
 export function watchSession() {
   if (watched === session.mirror) return;
@@ -348,8 +369,11 @@ export function watchSession() {
 function loadAll() {
   removeOldest(session.storage);
   for (const draft of drafts.values()) draft.load();
+  addStored();
+}
 
-  // No element asks for the draft of a room that has another ID since a move.
+/** No element asks for the draft of a closed thread, or of a room that has another ID since a move. */
+function addStored() {
   for (const key of session.storage.keys()) if (key.startsWith(prefix)) draftOf(key.slice(prefix.length));
 }
 
@@ -373,6 +397,7 @@ function synchronize() {
     draft.load();
     draft.notify();
   }
+  if (session.state === "open" && watched === session.mirror) addStored();
   session.notify();
 }
 

@@ -1,11 +1,13 @@
 import { isEdit, reason, type OutgoingMessage, type PendingEdit } from "chat-client";
 import { ask } from "../widgets/dialog.ts";
+import { inRoomOf } from "../widgets/pending.ts";
 import type { Composer } from "./composer.ts";
 import { draftOf, watchSession } from "./drafts.ts";
 import type { PublicElement } from "../core/element.ts";
 import { attachmentName } from "../media/file.ts";
 import { explain, explainUnsent } from "../core/errors.ts";
 import { t } from "../core/locale.ts";
+import { labelOf } from "../core/room.ts";
 import { session } from "../core/session.ts";
 
 /** The texts that the user has seen in the dialog during this visit. */
@@ -24,6 +26,8 @@ export function showStranded(element: PublicElement) {
   watchSession(); // After a move or a restore, drafts can become such messages.
 
   const { mirror } = session;
+  for (const key of mirror.outgoing.keys()) labelOf(key); // the user may lose the room before the message fails
+
   const failedEdits = mirror.changes.filter(isEdit).filter(({ error }) => error);
   const stranded = mirror.listStranded();
   // A dialog in a hidden element would block the page, and could not be closed.
@@ -61,14 +65,20 @@ function returnToField(element: PublicElement, edit: PendingEdit): boolean {
   return true;
 }
 
+const roomOf = ({ target }: OutgoingMessage["request"]) =>
+  target?.to.case === "threadRoot" ? target.to.value.roomId : (target?.to.value ?? "");
+
+const explainFailedEdit = (error: unknown) =>
+  reason(error) === "UNKNOWN_OUTCOME" ? t("mayNotBeSaved") : `${t("failedEdit")} ${explain(error)}`;
+
 const describeMessage = ({ request, files, error }: OutgoingMessage) => ({
   name: request.operationId,
-  label: explainUnsent(error),
+  label: inRoomOf(roomOf(request), error, explainUnsent(error)),
   value: [request.text, ...[...request.attachments, ...files].map(attachmentName)].join("\n").trim(),
 });
 
 const describeEdit = ({ id, change, error }: PendingEdit) => ({
   name: id,
-  label: reason(error) === "UNKNOWN_OUTCOME" ? t("mayNotBeSaved") : `${t("failedEdit")} ${explain(error)}`,
+  label: inRoomOf(change.roomId, error, explainFailedEdit(error)),
   value: change.text,
 });

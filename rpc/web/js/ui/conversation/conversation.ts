@@ -6,6 +6,7 @@ import { prepareAnnouncer } from "../message/announcer.ts";
 import { hasAttention } from "../core/attention.ts";
 import { Back, type Level } from "../widgets/back.ts";
 import { storesFiles } from "../composer/composer.ts";
+import { findDraft } from "../composer/drafts.ts";
 import { ChatElement, define, isTouch, type Place } from "../core/element.ts";
 import { isComposing, passToField } from "../core/input.ts";
 import { headerStyles, renderBack, renderRoomHeader, renderThreadHeader } from "./header.ts";
@@ -23,6 +24,7 @@ import {
 import "../widgets/panel.ts";
 import type { Panel } from "../widgets/panel.ts";
 import { watchPeople } from "../core/person.ts";
+import { banOf } from "../core/restriction.ts";
 import { maySend, title } from "../core/room.ts";
 import { session } from "../core/session.ts";
 import { Stall } from "./stall.ts";
@@ -88,6 +90,10 @@ const styles = css`
     color: var(--paper);
     font-size: 0.87em;
     animation: appear 0.2s 0.8s backwards;
+  }
+  .pane > .lost-draft {
+    margin: var(--gutter);
+    color: var(--soft);
   }
   .pane > .drop {
     position: absolute;
@@ -324,11 +330,12 @@ export class Conversation extends ChatElement {
     let notice: unknown = renderWaiting(session.mirror.error);
     const hasNoRooms = session.mirror.state !== "loading" && !session.mirror.rooms.length;
     if (!this.#roomKey) notice = renderNotice("thread", t(hasNoRooms ? "noMessages" : "chooseConversation"));
-    else if (reason(error) === "NOT_MEMBER") notice = renderPublicRoom(this, this.#roomKey);
+    else if (reason(error) === "NOT_MEMBER" && !banOf(error)) notice = renderPublicRoom(this, this.#roomKey);
     else if (error) notice = renderRejection(error, () => this.#lookUp(this.#roomKey));
     else if (room?.role === MemberRole.INVITED) notice = renderInvitation(room);
     return html`<section class="pane room" part="room">
       ${this.back ? html`<header part="header">${renderBack()}</header>` : nothing}${notice}
+      ${error ? renderLostDrafts([this.#roomKey, this.#threadKey]) : nothing}
     </section>`;
   }
 
@@ -355,6 +362,14 @@ export class Conversation extends ChatElement {
   }
 }
 define("chat-conversation", Conversation);
+
+/** renderLostDrafts lets the user copy what they were writing when they lost a room. */
+function renderLostDrafts(keys: string[]) {
+  const text = keys.flatMap((key) => findDraft(key)?.text || []).join("\n");
+  if (!text) return nothing;
+  return html`<label class="lost-draft">${t("previewDraft")}
+    <textarea class="field" dir="auto" rows="3" readonly .value=${text}></textarea></label>`;
+}
 
 /** handleDrag passes the files that are dropped on a pane to its composer. */
 function handleDrag(e: DragEvent, key: string) {

@@ -7,6 +7,7 @@ import { answerStyles, isOpen } from "../message/answer.ts";
 import { hasAttention } from "../core/attention.ts";
 import { Backlog } from "./backlog.ts";
 import { bubbleStyles } from "../message/bubbles.ts";
+import { listUnsent } from "../composer/drafts.ts";
 import { onDemand, showError } from "../widgets/dialog.ts";
 import { ChatElement, define, isTouch } from "../core/element.ts";
 import { isComposing } from "../core/input.ts";
@@ -479,7 +480,7 @@ export class Timeline extends ChatElement {
           ${r.complete ? renderBeginning(this, r) : this.#renderEdge()}
           <ol class="rows" @pointerover=${this.#activate} @pointerleave=${this.#activate} @focusin=${this.#activate}
             >${repeat(
-              listRows(session.mirror.withChanges(r), this.#firstUnread),
+              listRows(session.mirror.withChanges(r), this.#firstUnread, listUnsent()),
               (row) => row.id,
               (row) => renderRow(row, this, isActive(`${row.id}`), hasMouse(`${row.id}`)),
             )}</ol>
@@ -715,7 +716,9 @@ function removeStrayMarkers(list: Element) {
 
 const isMessage = (row: HTMLElement) => !row.matches(".root, .pending");
 const findMenuRow = (path: Element[]) =>
-  path.find((e) => e.matches(".rows > .row:not(.root, .pending, .deleted)")) as HTMLElement | undefined;
+  path.find((e) => e.matches(".rows > .row:not(.root, .pending, .deleted:not(.reportable))")) as
+    | HTMLElement
+    | undefined;
 const seqOf = (row: HTMLElement) => BigInt(row.dataset.id!);
 
 /** hasUnreadBefore also counts on unread messages that are not loaded. */

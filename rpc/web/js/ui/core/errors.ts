@@ -1,5 +1,6 @@
 import { errorMetadata, isRejectedByApplication, reason, rejectionOf, retryable } from "chat-client";
 import { locale, t, type Strings } from "./locale.ts";
+import { banOf, termsOf, withTerms } from "./restriction.ts";
 import { en } from "./strings/en.ts";
 
 /** Labeled is a field of a form. Its name is that of the request's field. */
@@ -19,6 +20,7 @@ export function explain(err: unknown, fields?: Labeled[]): string {
   const key = reason(err) === "OTHER_CLUSTER" ? "NO_SUCH_MESSAGE" : reason(err); // lost in a restore
   if (source === "application" && key === "NOT_ALLOWED") return toSentence(message);
   if (moved) return t("moved");
+  if (termsOf(err)) return withTerms(t(banOf(err) ? "youAreBanned" : (key as keyof Strings)), termsOf(err));
 
   if (key === "NOT_ALLOWED" || key === "LIMIT") return plainRule(message, key);
   if (key === "BAD_CREDENTIALS" && fields) return t("wrongPassword"); // only the login has a username
@@ -75,8 +77,11 @@ function plainRule(message: string, general: keyof typeof en): string {
 }
 
 /** explainUnsent says why a message has failed, and whether it may have arrived. */
-export const explainUnsent = (err: unknown) =>
-  reason(err) === "UNKNOWN_OUTCOME" ? t("mayNotBeSent") : t("notSent", { reason: explain(err) });
+export function explainUnsent(err: unknown): string {
+  if (reason(err) === "UNKNOWN_OUTCOME") return t("mayNotBeSent");
+  // The composer shows the terms of a mute, and only while they apply.
+  return t("notSent", { reason: reason(err) === "MUTED" ? t("MUTED") : explain(err) });
+}
 
 /** explainEdit says why an edit has failed, to a user who has its text in the field again. */
 export function explainEdit(err: unknown): string {
@@ -110,3 +115,11 @@ export const loaded = <M>(module: Promise<M>) => module.catch(() => Promise.reje
 export function unlessGone(err: unknown) {
   if (rejectionOf(err) !== "NO_SUCH_ROOM") throw err;
 }
+
+/** unlessLeft throws the error of LeaveRoom, unless the user is no longer in the room. */
+export function unlessLeft(err: unknown) {
+  if (rejectionOf(err) !== "NOT_MEMBER") unlessGone(err);
+}
+
+/** isOutage reports whether a text of explain is outdated once the page has reconnected. */
+export const isOutage = (text?: string) => text === t("unreachable") || text === t("notLoaded");

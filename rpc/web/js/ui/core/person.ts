@@ -38,6 +38,9 @@ export const displayName = (account?: Pick<Account, "displayName">) =>
 /** isolate keeps the direction of a text to itself, as the element bdi does. */
 export const isolate = (text: string) => `\u2068${text}\u2069`;
 
+/** isolateText is isolate for a user's text, whose control characters could end the isolation. */
+export const isolateText = (text: string) => isolate(text.replace(/\p{Bidi_Control}/gu, ""));
+
 /**
  * shortName returns the unique name of a user, or the display name in place of
  * an ID.

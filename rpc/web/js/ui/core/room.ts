@@ -1,9 +1,9 @@
-import { AccountKind, MemberRole, reason, RoomKind, type Room } from "chat-client";
+import { AccountKind, MemberRole, reason, RoomKind, type Restriction, type Room } from "chat-client";
 import { html, nothing } from "lit";
 import { hostOf } from "./element.ts";
 import { icon } from "./icons.ts";
 import { t } from "./locale.ts";
-import { isGuest, listNames, nameText, renderAvatar, renderFace, renderName } from "./person.ts";
+import { isGuest, isolate, listNames, nameText, renderAvatar, renderFace, renderName } from "./person.ts";
 import { session } from "./session.ts";
 
 export const isDirect = (room: Room) => room.kind === RoomKind.DIRECT;
@@ -83,6 +83,26 @@ export function parentRoom(key: string): Room | undefined {
   return room?.threadRoot ? session.mirror.get(room.threadRoot.roomId)?.room : room;
 }
 
+const knownLabels = new WeakMap<object, Map<string, string>>(); // by mirror and room
+
+/**
+ * labelOf names the room of a key for a notice outside of that room. If the user
+ * has lost the room, it returns the result of the previous call, or "".
+ */
+export function labelOf(key: string): string {
+  const labels = knownLabels.get(session.mirror) ?? new Map<string, string>();
+  knownLabels.set(session.mirror, labels);
+
+  const [roomId] = key.split("/");
+  const room = parentRoom(key) ?? parentRoom(roomId);
+  const names = room && (partnerOf(room) ? [addressee(room), room.displayName] : [title(room)]);
+  if (names) labels.set(roomId, names.filter(Boolean).map(isolate).join(" · "));
+  return labels.get(roomId) ?? "";
+}
+
+/** inRoom returns a text after the label of the room of a key, if that is known. */
+export const inRoom = (key: string, text: string) => (labelOf(key) ? t("inRoom", { room: labelOf(key), text }) : text);
+
 /**
  * hasRoomList reports whether the user can move between rooms in the page of an
  * element. A lone chat-room offers nothing that concerns other rooms.
@@ -97,21 +117,37 @@ const defaultRoles = {
   react: MemberRole.READER,
   mentionEveryone: MemberRole.MODERATOR,
   pin: MemberRole.MODERATOR,
+  setSlowMode: MemberRole.MODERATOR,
 };
 
 /**
- * may reports whether the user's role allows an action. The elements offer only
- * the allowed actions.
+ * muteIn returns the mute that keeps the user from writing in a room. Of two
+ * mutes, that is the longer one. An event reports its end.
+ */
+export function muteIn(room?: Room): Restriction | undefined {
+  const end = ({ endTime }: Restriction) => Number(endTime?.seconds ?? Number.MAX_VALUE);
+  const mutes = [session.mirror.account?.restriction, room?.restriction].filter((mute) => !!mute);
+  return mutes.sort((a, b) => end(b) - end(a))[0];
+}
+
+/**
+ * may reports whether the user's role allows an action, and no mute stops it. The
+ * elements offer only the allowed actions.
  */
 export function may(room: Room, action: keyof typeof defaultRoles | "threadReply"): boolean {
+  if (muteIn(room)) return false;
   if (isDirect(room)) return room.peer !== "" && ["send", "threadReply", "react", "pin"].includes(action);
   if (action === "threadReply")
     return room.rules?.threadReply ? room.role >= room.rules.threadReply : may(room, "send");
+  if (action === "setSlowMode" && room.key && !room.rules?.setSlowMode) return false;
   return room.role >= (room.rules?.[action] || defaultRoles[action]);
 }
 
+/** mayModerate reports whether the user can change roles, mute and ban in a room. */
+export const mayModerate = (room: Room) => room.role >= MemberRole.MODERATOR && !muteIn(room);
+
 /** mayStart reports whether the user can create rooms and direct rooms. */
-export const mayStart = () => session.usersStartConversations && !isGuest();
+export const mayStart = () => session.usersStartConversations && !isGuest() && !muteIn();
 
 /** mayInvite reports whether the user can invite others to a room. */
 export const mayInvite = (room: Room) => mayStart() && may(room, "invite");

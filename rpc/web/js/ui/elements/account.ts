@@ -1,5 +1,6 @@
-import { AccountKind, Client, reason, rejectionOf } from "chat-client";
+import { AccountKind, Client, isEdit, reason, rejectionOf } from "chat-client";
 import type { ChatApp } from "./chatapp.ts";
+import { listUnsent } from "../composer/drafts.ts";
 import { showSaved } from "../rooms/collection.ts";
 import { ask, type Field } from "../widgets/dialog.ts";
 import { t } from "../core/locale.ts";
@@ -99,10 +100,7 @@ const mayBeGuest = () => {
   return account ? account.kind === AccountKind.GUEST : session.user.startsWith("guest-");
 };
 
-const hasUnsent = ({ mirror } = session) =>
-  [...mirror.rooms, ...mirror.peekThreads()].some((r) => r.outgoing.length) ||
-  mirror.listStranded().length > 0 ||
-  mirror.changes.some((c) => !c.error);
+const hasUnsent = () => listUnsent().size > 0 || session.mirror.changes.some((c) => !c.error || isEdit(c));
 
 const needsWarning = () => mayBeGuest() || hasUnsent();
 

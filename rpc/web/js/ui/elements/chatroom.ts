@@ -12,6 +12,7 @@ import {
   renderWaiting,
   retryRejection,
 } from "../widgets/notice.ts";
+import { banOf } from "../core/restriction.ts";
 import { session } from "../core/session.ts";
 import { showStranded } from "../composer/stranded.ts";
 import { showPending } from "../widgets/pending.ts";
@@ -153,7 +154,7 @@ export class ChatRoom extends ConversationElement {
 
     // If the application has deleted the room or removed the user, a request of
     // the page would undo that.
-    const mayRequest = !lookup.id;
+    const mayRequest = !lookup.id && !banOf(result.error);
     if (mayRequest && result.error && reason(result.error) === "NO_SUCH_ROOM") {
       result = (await this.#requestRoom(mirror, key)) ?? result;
     }

@@ -3,6 +3,7 @@ import {
   threadKey,
   timestampDate,
   type Message,
+  type MirroredMessage,
   type OutgoingMessage,
   type PendingEdit,
   type Room,
@@ -101,7 +102,7 @@ export interface ActionSource {
 /** Action is the name of a built-in action in the attribute hide-actions. */
 export type Action =
   | ("react" | "reply" | "thread" | "edit" | "copy" | "copy-id")
-  | ("pin" | "save" | "hide" | "report" | "block" | "delete");
+  | ("pin" | "save" | "hide" | "report" | "block" | "delete" | "mute" | "ban");
 
 /** offers reports whether the page around a node has left an action in place. */
 export const offers = (from: Node, action: Action) =>
@@ -142,6 +143,10 @@ export const isWithin = (m: Message, limit: Settings["editWindow"]) =>
 export const mayEdit = (m: Message, key: string) =>
   m.sender === session.user && maySend(key) && !m.type && isWithin(m, session.settings?.editWindow);
 
+/** mayReportDeleted reports whether the record of a room has a deleted message of somebody else. */
+export const mayReportDeleted = (from: Node, m: MirroredMessage, room: Room) =>
+  !!m.deleteTime && room.keepsVersions && (m.sender !== session.user || !!m.deletedRun) && offers(from, "report");
+
 /**
  * renderActions shows the toolbar for a message of the conversation key. Without
  * a mouse, it is only a button for the menu, which appears with the focus.
@@ -152,7 +157,7 @@ export function renderActions(list: Node, m: Message, key: string, hasMouse: boo
 
   const react = (b: HTMLElement) => onDemand(b, (menu) => menu.openReactions(b, m));
   const more = (b: HTMLElement) => onDemand(b, (menu) => menu.openMessageMenu(b, m, key));
-  const shows = (action: Action) => hasMouse && offers(list, action);
+  const shows = (action: Action) => hasMouse && !m.deleteTime && offers(list, action);
   const hasThread = room.id === key && may(room, "threadReply") && shows("thread");
   return html`<div class="actions ${hasMouse ? "" : "lone"}" part="actions">${[
     may(room, "react") && shows("react") ? iconButton("smile", t("react"), react) : nothing,

@@ -2,7 +2,7 @@ import { threadKey, timestampDate } from "chat-client";
 import type { Message, MirroredMessage, OutgoingMessage, PendingEdit } from "chat-client";
 import { css, html, nothing } from "lit";
 import { guard } from "lit/directives/guard.js";
-import { composerOf, nameReactors, renderActions, toggleReaction } from "./actions.ts";
+import { composerOf, mayReportDeleted, nameReactors, renderActions, toggleReaction } from "./actions.ts";
 import { renderAddition, rendererOf } from "./addition.ts";
 import { describeProgress, isOpen, renderChoices, renderProgress } from "./answer.ts";
 import "../media/attachments.ts";
@@ -14,7 +14,7 @@ import { icon } from "../core/icons.ts";
 import { formatDate, formatDayAndTime, formatNumber, formatTime, formatUnread, locale, t } from "../core/locale.ts";
 import { plainText } from "./markdown.ts";
 import { nameText, presenceState, renderAvatar, renderName } from "../core/person.ts";
-import { maySend, parentRoom } from "../core/room.ts";
+import { may, maySend, muteIn, parentRoom } from "../core/room.ts";
 import type { Row } from "./rows.ts";
 import { session } from "../core/session.ts";
 
@@ -260,6 +260,10 @@ export const messageStyles = css`
   .message > .reactions button:hover {
     border-color: var(--soft);
   }
+  .message > .reactions button[aria-disabled] {
+    border-color: var(--line);
+    cursor: default;
+  }
   .message > .reactions [aria-pressed="true"] {
     border-color: var(--accent);
     background: var(--tint);
@@ -310,15 +314,23 @@ export function renderRow(row: Row, list: Node & { key: string }, isActive: bool
   const { message: m, quoted } = row;
   const unreadReplies = (m.threadId && mirror.get(m.threadId)?.room.unread) || 0n;
   const mayAnswer = (isOpen(m) || !!row.offersChoices) && maySend(row.isRoot ? m.roomId : key);
+  const room = parentRoom(key);
+  const mayReact = !!room && may(room, "react");
+  const mayRetry = !!row.outgoing && !muteIn(room);
+  const isReportable = !!room && mayReportDeleted(list, m, room);
 
   // A translation of a growing answer would begin again with each word.
   const isFinal = !row.outgoing && !m.deleteTime && !isOpen(m);
-  const footerRoom = isFinal && rendererOf(list, "messageFooter") ? parentRoom(key) : undefined;
+  const footerRoom = isFinal && rendererOf(list, "messageFooter") ? room : undefined;
 
   const inputs = [
     m,
     footerRoom?.data,
     mayAnswer,
+    mayReact,
+    mayRetry,
+    isReportable,
+    row.hasUnsentReply,
     row.outgoing,
     row.isLate,
     row.isChanging,
@@ -347,6 +359,7 @@ export function renderRow(row: Row, list: Node & { key: string }, isActive: bool
       own: isOwn,
       mentioned: isMentioned,
       deleted: m.deleteTime,
+      reportable: isReportable,
       run: m.deletedRun,
       pending: row.outgoing,
       late: row.isLate,
@@ -354,7 +367,7 @@ export function renderRow(row: Row, list: Node & { key: string }, isActive: bool
     }).flatMap(([name, isSet]) => (isSet ? name : []));
 
     const time = isActive && !row.startsGroup ? renderTime(row.date) : nothing;
-    const hasActions = isActive && !row.outgoing && !row.isRoot && !m.deleteTime;
+    const hasActions = isActive && !row.outgoing && !row.isRoot && (!m.deleteTime || isReportable);
     return html`<li class=${classes.join(" ")} tabindex="-1" data-id=${row.id}>${renderDivider(row)}<div
       class="message" part=${isOwn ? "message own-message" : "message"}>${[
         row.startsGroup ? renderHead(row) : time,
@@ -364,9 +377,9 @@ export function renderRow(row: Row, list: Node & { key: string }, isActive: bool
         renderProgress(m, mayAnswer),
         mayAnswer && !isOpen(m) ? renderChoices(m, key) : nothing,
         renderMarks(m),
-        m.reactions.length ? renderReactions(m) : nothing,
-        m.threadReplies && !row.isRoot ? renderReplies(m, unreadReplies) : nothing,
-        renderNote(row),
+        m.reactions.length ? renderReactions(m, mayReact) : nothing,
+        (m.threadReplies || row.hasUnsentReply) && !row.isRoot ? renderReplies(row, unreadReplies) : nothing,
+        renderNote(row, mayRetry),
         hasActions ? renderActions(list, m, key, hasMouse) : nothing,
       ]}</div></li>`;
   });
@@ -425,26 +438,32 @@ function renderMarks({ revision, type, pinTime, deleteTime }: Message) {
   }</p>`;
 }
 
-function renderReactions(m: Message) {
+function renderReactions(m: Message, mayReact: boolean) {
+  const isLocked = (key: string) => !mayReact && !m.ownReactions.includes(key);
   // Each reaction that moves under a resting pointer would fire pointerenter.
   const name = (e: Event) => nameReactors(e.currentTarget as HTMLButtonElement, m);
   return html`<div class="reactions">${m.reactions.map(
     ({ key, count }) => html`<button type="button" part="reaction" value=${key}
       aria-pressed=${m.ownReactions.includes(key)} @pointermove=${name} @focus=${name}
-      @click=${() => toggleReaction(m, key)}
+      aria-disabled=${isLocked(key) || nothing} @click=${() => isLocked(key) || toggleReaction(m, key)}
       ><bdi>${key}</bdi> ${formatNumber(count)}</button>`,
   )}</div>`;
 }
 
-function renderReplies(m: Message, unread: bigint) {
+function renderReplies({ message: m, hasUnsentReply }: Row, unread: bigint) {
   const news = t("newReplies", { count: unread, number: formatUnread(unread) });
-  const date = timestampDate(m.threadReplyTime!);
-  const time = date.toDateString() === new Date().toDateString() ? formatTime(date) : formatDayAndTime(date);
+  const label = m.threadReplies ? t("replyCount", { count: m.threadReplies }) : t("thread");
   return html`<button type="button" class="replies" part="replies"
     @click=${(e: Event) => navigate(e.target as Element, { key: threadKey(m) })}
-    >${icon("thread")}${t("replyCount", { count: m.threadReplies })} ${
+    >${icon("thread")}${label} ${
       unread ? html`<span class="count">${news}</span> ` : nothing
-    }<span class="ellipsis">${t("lastReply", { time })}</span></button>`;
+    }<span class="ellipsis">${hasUnsentReply ? t("unsentReply") : describeLastReply(m)}</span></button>`;
+}
+
+function describeLastReply(m: Message): string {
+  const date = timestampDate(m.threadReplyTime!);
+  const time = date.toDateString() === new Date().toDateString() ? formatTime(date) : formatDayAndTime(date);
+  return t("lastReply", { time });
 }
 
 function renderUpload(outgoing: OutgoingMessage) {
@@ -471,7 +490,7 @@ function renderWaitingEdit(edit: PendingEdit) {
   return html`<p class="note"><span>${t("sending")}</span><button type="button" @click=${takeBack}>${t("cancel")}</button></p>`;
 }
 
-function renderNote({ outgoing, isLate, isChanging, lateEdit }: Row) {
+function renderNote({ outgoing, isLate, isChanging, lateEdit }: Row, mayRetry: boolean) {
   if (lateEdit) return renderWaitingEdit(lateEdit);
   if (isChanging) return html`<p class="marks">${t("waitsForConnection")}</p>`;
   if (outgoing?.upload) return renderUpload(outgoing);
@@ -479,7 +498,7 @@ function renderNote({ outgoing, isLate, isChanging, lateEdit }: Row) {
   if (!outgoing?.error) return nothing;
   return html`<p class="note">
     <span class="error" role="alert">${explainUnsent(outgoing.error)}</span>
-    <button type="button" @click=${() => session.mirror.resend(outgoing)}>${t("retry")}</button>
+    <button type="button" ?hidden=${!mayRetry} @click=${() => session.mirror.resend(outgoing)}>${t("retry")}</button>
     ${renderTakeBack(outgoing, t("edit"))}
     <button type="button" @click=${() => session.mirror.discard(outgoing)}>${t("discard")}</button></p>`;
 }

@@ -1,4 +1,4 @@
-import { MemberRole, threadKey, type Message } from "chat-client";
+import { MemberRole, RestrictionKind, threadKey, type Message } from "chat-client";
 import { css, html, nothing } from "lit";
 import {
   composerOf,
@@ -18,7 +18,8 @@ import { formatList, t } from "../core/locale.ts";
 import { openMenu, separator, type MenuItem, type MenuItems } from "../widgets/menu.ts";
 import { summarize } from "./message.ts";
 import { nameText } from "../core/person.ts";
-import { blockItem, reportMessage } from "../account/privacy.ts";
+import { restrictionItem } from "./moderation.ts";
+import { blockItem, reportDeleted, reportMessage } from "../account/privacy.ts";
 import { may, maySend, parentRoom } from "../core/room.ts";
 import { session } from "../core/session.ts";
 import { openSheet } from "../widgets/sheet.ts";
@@ -77,6 +78,10 @@ export function openMessageMenu(anchor: HTMLElement, m: Message, key: string) {
   const room = parentRoom(key)!;
   const row = anchor.closest<HTMLElement>(".row")!; // the button may disappear
 
+  const open = (items: MenuItems, top?: unknown) =>
+    anchor === row ? openSheet(row, summarize(m), items, top ?? nothing) : openMenu(anchor, items, top);
+  if (m.deleteTime) return open([{ label: t("reportItem"), run: () => reportDeleted(row, m), danger: true }]);
+
   const isOwn = m.sender === user;
   const isOperator = !!mirror.account?.operator;
   const isThread = room.id !== key;
@@ -115,6 +120,8 @@ export function openMessageMenu(anchor: HTMLElement, m: Message, key: string) {
   const dangerous = select({
     report: !isOwn && { label: t("reportItem"), run: () => reportMessage(row, m), danger: true },
     block: !mirror.blocked.includes(m.sender) && blockItem(row, m.sender),
+    mute: restrictionItem(row, room, { name: m.sender }, RestrictionKind.MUTE),
+    ban: restrictionItem(row, room, { name: m.sender }, RestrictionKind.BAN),
     delete: mayDelete && {
       label: t("deleteItem"),
       run: () => confirmDelete(root, m, t("deleteQuestion"), "delete", room.keepsVersions),
@@ -125,8 +132,7 @@ export function openMessageMenu(anchor: HTMLElement, m: Message, key: string) {
   const groups = [listOwnActions(row, m, room), common, dangerous].filter((group) => group.length);
   const items = groups.flatMap((group, i): MenuItems => (i ? [separator, ...group] : group));
   const emoji = may(room, "react") && offers(row, "react") ? renderEmoji(anchor, m) : nothing;
-  if (anchor === row) openSheet(row, summarize(m), items, emoji);
-  else openMenu(anchor, items, emoji);
+  open(items, emoji);
 }
 
 function renderEmoji(anchor: HTMLElement, m: Message) {

@@ -1,5 +1,6 @@
 import {
   isEdit,
+  threadKey,
   timestampDate,
   type Message,
   type MirroredMessage,
@@ -35,6 +36,9 @@ export interface Row {
   /** The newest edit of the message, if that is waiting for longer than lateTime. */
   lateEdit?: PendingEdit;
 
+  /** Whether the thread of the message has a draft, or a reply that is not sent. */
+  hasUnsentReply?: boolean;
+
   /** Whether the message is shown above the replies of its thread. */
   isRoot?: boolean;
 
@@ -55,9 +59,10 @@ export interface Row {
 
 /**
  * listRows returns the rows of a room or a thread. firstUnread is the sequence
- * number at which the new messages begin, or 0.
+ * number at which the new messages begin, or 0. drafted has the keys of the threads
+ * with a draft or an unsent reply.
  */
-export function listRows(r: MirroredRoom, firstUnread: bigint): Row[] {
+export function listRows(r: MirroredRoom, firstUnread: bigint, drafted: ReadonlySet<string>): Row[] {
   const toRow = (message: Message): Row => ({ id: message.seq, message, date: timestampDate(message.createTime!) });
   const rows: Row[] = [];
   for (const m of r.messages) {
@@ -82,6 +87,7 @@ export function listRows(r: MirroredRoom, firstUnread: bigint): Row[] {
     const before: Row | undefined = rows[i - 1];
     const isBelow = !!before && !before.isRoot && before.message.seq === m.replyTo;
     row.isChanging = isChanging(m);
+    row.hasUnsentReply = drafted.size > 0 && drafted.has(threadKey(m));
     row.lateEdit = row.isRoot ? undefined : findLateEdit(m);
     row.showsQuote = !!m.replyTo && !m.deleteTime && !row.isRoot && !isBelow;
     if (row.showsQuote) row.quoted = r.messages.find((q) => q.seq === m.replyTo) ?? r.quoted.get(m.replyTo);

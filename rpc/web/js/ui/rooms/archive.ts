@@ -16,6 +16,7 @@ export class OwnRooms {
 
   #pageToken?: string; // undefined at first, and "" at the end
   #step?: Promise<void>;
+  #isStale = false;
 
   /** Whether loadMore may find further rooms. */
   get hasMore() {
@@ -24,9 +25,18 @@ export class OwnRooms {
 
   /** load loads the active rooms and the newest archived ones, once. */
   async load() {
+    await this.#step;
+    if (this.#isStale) this.#pageToken = undefined;
+    this.#isStale = false;
     if (this.#step || this.#pageToken === undefined) await this.loadMore();
+
     const { mirror } = session;
     while (mirror.hasMoreRooms) await mirror.loadRooms();
+  }
+
+  /** expire makes the next load read the archived rooms again. */
+  expire() {
+    this.#isStale = true;
   }
 
   loadMore(): Promise<void> {
@@ -37,7 +47,7 @@ export class OwnRooms {
   async #readPages() {
     for (let i = 0; i < pagesPerStep && this.#pageToken !== ""; i++) {
       const page = await session.client.rooms.listRooms({ archived: true, pageSize, pageToken: this.#pageToken });
-      this.archived.push(...page.rooms);
+      this.archived = [...(this.#pageToken ? this.archived : []), ...page.rooms];
       this.#pageToken = page.nextPageToken;
     }
   }

@@ -1,14 +1,16 @@
-import { MemberRole, RoomKind, type Room, type Settings } from "chat-client";
+import { MemberRole, RoomKind, type Consequences, type Room, type Settings } from "chat-client";
 import { css, html, nothing } from "lit";
 import { offers } from "../message/actions.ts";
 import { collections, showCollection } from "./collection.ts";
-import { unlessGone } from "../core/errors.ts";
-import { confirmAction, newest } from "../widgets/confirm.ts";
+import { unlessGone, unlessLeft } from "../core/errors.ts";
+import { confirmPlan, type Execute } from "../widgets/confirm.ts";
 import { ask, type Submit } from "../widgets/dialog.ts";
 import { ChatElement, define } from "../core/element.ts";
 import { icon } from "../core/icons.ts";
 import { formatDuration, t } from "../core/locale.ts";
 import "./members.ts";
+import { showRestrictions } from "./restrictions.ts";
+import { planChange, sendChange, sendSeen, type RoomChange } from "../widgets/roomchange.ts";
 import type { MenuItem } from "../widgets/menu.ts";
 import { openPanel, panelOf } from "../widgets/panel.ts";
 import { showProgress } from "../widgets/progress.ts";
@@ -20,11 +22,12 @@ import {
   hasRoomList,
   isDirect,
   may,
+  mayModerate,
   renderSign,
   title,
   withRoomName,
 } from "../core/room.ts";
-import { changeRules, retentionOf } from "./rules.ts";
+import { changeRules, changeSlowMode, retentionOf } from "./rules.ts";
 import { session } from "../core/session.ts";
 
 /** Rooms with more members than this cannot be archived. */
@@ -131,11 +134,13 @@ class Details extends ChatElement {
     const root = this.getRootNode();
     const back = () => showDetails(root, room.id);
     const kinds = (["pinned", "files", "mentions"] as const).filter((kind) => kind !== "pinned" || offers(this, "pin"));
-    const lists = kinds.map((kind) => ({
+    const lists: MenuItem[] = kinds.map((kind) => ({
       icon: collections[kind].sign,
       label: t(collections[kind].title),
       run: () => showCollection(root, kind, room.id, back),
     }));
+    if (room.role >= MemberRole.MODERATOR)
+      lists.push({ icon: "block", label: t("restrictionsTitle"), run: () => showRestrictions(root, room.id, back) });
 
     const retention = retentionOf(room.rules?.retention, this.#settings);
     // A record may be on a legal hold, which members do not see.
@@ -158,6 +163,8 @@ class Details extends ChatElement {
     const isOwner = room.role === MemberRole.OWNER;
     // All members see the title, so it needs the right to send.
     const mayRename = may(room, "update") && (may(room, "send") || isOwner);
+    const mayChangeRules = isOwner && mayModerate(room);
+    const maySlowDown = !isOwner && may(room, "setSlowMode");
     const mayArchive = hasRoomList(this) && room.members <= maxArchiveMembers;
     // Only the application could bring the user back to one of its rooms.
     const mayLeave = !isDirect(room) && !room.key;
@@ -167,7 +174,12 @@ class Details extends ChatElement {
 
     const all: (MenuItem | false | undefined)[] = [
       mayRename && { icon: "pencil", label: t("renameItem"), run: () => this.#rename(room) },
-      isOwner && { icon: "rules", label: t("rulesItem"), run: () => showProgress(this, changeRules(this, room)) },
+      mayChangeRules && {
+        icon: "rules",
+        label: t("rulesItem"),
+        run: () => showProgress(this, changeRules(this, room)),
+      },
+      maySlowDown && { icon: "clock", label: `${t("rulesSlowMode")}…`, run: () => changeSlowMode(this, room) },
       mayArchive && {
         icon: "archive",
         label: t(room.archived ? "restoreItem" : "archiveItem"),
@@ -192,7 +204,10 @@ class Details extends ChatElement {
     const random = Math.random();
     ask(this, { title: t("renameTitle"), fields, action: t("save") }, ({ name, topic }, op) => {
       const update = (names: object) =>
-        op.rooms.updateRoom({ roomId: room.id, ...names, ...(topic !== oldTopic && { topic }) });
+        sendSeen(
+          { case: "updateRoom", value: { roomId: room.id, ...names, ...(topic !== oldTopic && { topic }) } },
+          op,
+        );
       if (name === old) return update({});
       // The name of a room of the application is its key, which cannot change.
       const keepsName = room.key || (room.kind === RoomKind.PUBLIC && !session.publicRooms);
@@ -213,25 +228,28 @@ class Details extends ChatElement {
   #leave(room: Room) {
     const name = isolate(title(room));
     const question = { title: t("leaveTitle", { name }), action: t("leaveAction"), danger: true };
-    const run: Submit = (_, op) => op.rooms.leaveRoom({ roomId: room.id }).catch(unlessGone);
-    const describe = () => describeLeaving(room.id);
-    void showProgress(this, confirmAction(this, question, describe, this.#thenClose(run)));
+    const change: RoomChange = { case: "leaveRoom", value: { roomId: room.id } };
+    const warning = room.role === MemberRole.OWNER || room.members === 1n ? t("deleteAccountRooms") : "";
+    const readPlan = () => planChange(change, (c) => describeLeaving(room, c), warning);
+    const leave: Execute = (_, op, expected) => sendChange(change, op, expected).catch(unlessLeft);
+    void showProgress(this, confirmPlan(this, question, readPlan, this.#thenClose(leave)));
   }
 
   #delete(room: Room) {
     const name = isolate(title(room));
-    const text = t("deleteRoomText");
-    const question = { title: t("deleteRoomTitle", { name }), text, action: t("deleteRoomAction"), danger: true };
-    const run: Submit = (_, op) => op.rooms.deleteRoom({ roomId: room.id }).catch(unlessGone);
-    ask(this, question, this.#thenClose(run));
+    const question = { title: t("deleteRoomTitle", { name }), action: t("deleteRoomAction"), danger: true };
+    const change: RoomChange = { case: "deleteRoom", value: { roomId: room.id } };
+    const readPlan = () => planChange(change, () => [t("deleteRoomText")]);
+    const remove: Execute = (_, op, expected) => sendChange(change, op, expected).catch(unlessGone);
+    void showProgress(this, confirmPlan(this, question, readPlan, this.#thenClose(remove)));
   }
 
   /** #thenClose returns a function that calls run, and then closes the room. */
-  #thenClose(run: Submit): Submit {
+  #thenClose<Args extends unknown[]>(run: (...args: Args) => unknown) {
     // The event of the change can remove this element before the call returns.
     const panel = panelOf(this)!;
-    return async (values, op) => {
-      await run(values, op);
+    return async (...args: Args) => {
+      await run(...args);
       panel.navigate({ key: "" });
       await panel.close();
     };
@@ -239,27 +257,12 @@ class Details extends ChatElement {
 }
 define("chat-details", Details);
 
-/** describeLeaving says what happens to a room and its history if the user leaves. */
-async function describeLeaving(roomId: string) {
-  const room = (await session.client.rooms.getRoom({ roomId }, newest)).room!;
-  const isPrivate = room.kind === RoomKind.PRIVATE;
-  if (isPrivate && room.members === 1n && !room.keepsVersions) return [t("leaveAsLast"), t("deleteRoomText")];
+/** describeLeaving says whether the user can return to a room. */
+function describeLeaving(room: Room, { deletesRoom }: Partial<Consequences>) {
+  if (deletesRoom) return [t("leaveAsLast"), t("deleteRoomText")];
 
-  return [
-    room.role === MemberRole.OWNER && (await describeSuccession(room)),
-    t(isPrivate || !session.publicRooms ? "leavePrivate" : "leavePublic"),
-    room.rules?.hideHistory && t("leaveHistory"),
-  ];
-}
-
-async function describeSuccession(room: Room) {
-  if (room.members === 1n) return t("leaveNoOwner");
-
-  for (const role of [MemberRole.MEMBER, MemberRole.MODERATOR]) {
-    const { members, nextPageToken } = await session.client.rooms.listMembers({ roomId: room.id, role }, newest);
-    if (members.length || nextPageToken) return t("leaveAsOwner");
-  }
-  return t("leaveOnlyReaders");
+  const needsInvitation = room.kind === RoomKind.PRIVATE || !session.publicRooms;
+  return [t(needsInvitation ? "leavePrivate" : "leavePublic"), room.rules?.hideHistory && t("leaveHistory")];
 }
 
 function describeKind(room: Room): string {

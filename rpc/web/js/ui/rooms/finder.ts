@@ -5,13 +5,16 @@ import { renderAddition } from "../message/addition.ts";
 import { ask } from "../widgets/dialog.ts";
 import { hasDirectory, ignoreRejection, toPattern } from "../core/directory.ts";
 import { ChatElement, define, navigate } from "../core/element.ts";
-import { explain } from "../core/errors.ts";
+import { explain, isOutage } from "../core/errors.ts";
 import { icon, iconButton, type Icon } from "../core/icons.ts";
 import { t } from "../core/locale.ts";
-import { displayName, isGuest, isolate, renderAvatar, renderName } from "../core/person.ts";
+import { displayName, hasID, isGuest, isolate, profile, renderAvatar, renderName } from "../core/person.ts";
+import { changesAccess } from "../core/events.ts";
+import { afterReconnection } from "../core/reconnection.ts";
+import { withTerms } from "../core/restriction.ts";
 import { namePauseMs } from "../widgets/pages.ts";
 import { showProgress } from "../widgets/progress.ts";
-import { mayStart, parentRoom, renderSign, renderTitle, title, uniqueName, withRoomName } from "../core/room.ts";
+import { givenTitle, mayStart, parentRoom, renderSign, renderTitle, uniqueName, withRoomName } from "../core/room.ts";
 import { OwnRooms } from "./archive.ts";
 import { showSearch } from "./search.ts";
 import { operation, session } from "../core/session.ts";
@@ -19,6 +22,9 @@ import { operation, session } from "../core/session.ts";
 /** The number of users, and of rooms, that one page of results has. */
 const searchSize = 8;
 const listingSize = 50;
+
+/** The milliseconds for which a reload waits for further changes. */
+const reloadPauseMs = 300;
 
 /** Found has the results of the cluster, and the tokens of their next pages. */
 interface Found {
@@ -77,9 +83,50 @@ export class Finder extends ChatElement {
   #search = new AbortController();
   #own = new OwnRooms();
 
+  #unsubscribe?: () => void;
+  #reloadTimer = 0;
+
+  constructor() {
+    super();
+    afterReconnection(this, () => {
+      if (isOutage(this.error)) this.#reloadIn(0);
+    });
+  }
+
+  connectedCallback() {
+    super.connectedCallback();
+    const { mirror } = session;
+    this.#unsubscribe = mirror.subscribe((event) => {
+      if (event && (event.kind.case === "archiveChanged" || changesAccess(mirror, event)))
+        this.#reloadIn(reloadPauseMs);
+    });
+  }
+
   disconnectedCallback() {
     super.disconnectedCallback();
     this.#search.abort();
+    this.#unsubscribe?.();
+    clearTimeout(this.#reloadTimer);
+  }
+
+  /** #reloadIn reads the results again, and shows the old ones meanwhile. */
+  #reloadIn(ms: number) {
+    const reload = async () => {
+      const count = this.found?.rooms.length ?? 0;
+      const { signal } = this.#restart();
+      this.#own.expire();
+      await this.#load(true);
+      while (!signal.aborted && !this.error && this.found?.nextRooms && this.found.rooms.length < count)
+        await this.#load();
+    };
+    clearTimeout(this.#reloadTimer);
+    this.#reloadTimer = setTimeout(reload, ms);
+  }
+
+  #restart(): AbortController {
+    this.#search.abort();
+    this.#search = new AbortController();
+    return this.#search;
   }
 
   /**
@@ -93,23 +140,22 @@ export class Finder extends ChatElement {
   protected willUpdate(changed: PropertyValues) {
     if (!changed.has("text") && !changed.has("listing")) return;
 
-    this.#search.abort();
-    this.#search = new AbortController();
+    const { signal } = this.#restart();
     this.found = undefined;
     this.error = undefined;
 
-    const { signal } = this.#search;
     const load = () => {
       if (!signal.aborted) void this.#load();
     };
     setTimeout(load, this.listing ? 0 : namePauseMs);
   }
 
-  /** #load adds the next page to the results. */
-  async #load() {
+  /** #load adds the next page to the results, or replaces them with the first page. */
+  async #load(isFirst = false) {
     const { rooms, accounts } = session.client;
     const { signal } = this.#search;
-    const old = this.found;
+    const shown = this.found;
+    const old = isFirst ? undefined : shown;
     const request = { pattern: this.#pattern, pageSize: this.listing ? listingSize : searchSize };
     const isArchive = this.listing === "archived";
 
@@ -131,7 +177,7 @@ export class Finder extends ChatElement {
           : accounts.listAccounts({ ...request, pageToken: old?.nextAccounts }, { signal }).catch(ignoreRejection),
         !this.listing && this.#own.load().catch(ignoreRejection),
       ]);
-      if (signal.aborted || old !== this.found) return;
+      if (signal.aborted || shown !== this.found) return;
 
       const newRooms = r?.rooms.filter((room) => this.listing !== "all" || isJoinable(room)) ?? [];
       this.error = undefined;
@@ -223,22 +269,30 @@ export class Finder extends ChatElement {
 
   #renderMatches(rooms: Room[], accounts: Account[]) {
     const { mirror, user } = session;
-    const matches = createMatcher(this.#pattern);
+    const rank = createRanking(this.#pattern);
     const joined = mirror.rooms.map((r) => r.room).filter((r) => r.role !== MemberRole.INVITED);
-    const isFound = (r: Room) => rooms.some(({ id }) => id === r.id) || accounts.some(({ name }) => name === r.peer);
     const active = new Set(joined.map((r) => r.id));
+    const isFound = (r: Room) => rooms.some(({ id }) => id === r.id) || accounts.some(({ name }) => name === r.peer);
+    const select = (own: Room[]) =>
+      own
+        .map((room) => ({ room, rank: rank(namesOf(room)) }))
+        .filter(({ room, rank }) => rank !== Rank.none || isFound(room))
+        .sort((a, b) => a.rank - b.rank);
 
-    // The profiles of all archived direct rooms would cost too many calls.
-    const archived = this.#own.archived.filter((r) => !active.has(r.id) && (matches(storedNamesOf(r)) || isFound(r)));
-    const own = [...joined.filter((r) => matches(namesOf(r)) || isFound(r)), ...archived.slice(0, listingSize)];
+    const archived = select(this.#own.archived.filter((r) => !active.has(r.id))).slice(0, listingSize);
+    const own = [...select(joined), ...archived];
+    const others = rooms.filter(({ id }) => !own.some(({ room }) => room.id === id));
+    const people = accounts.filter(
+      ({ name }) => mayStart() && name !== user && !own.some(({ room }) => room.peer === name),
+    );
 
-    const others = rooms.filter(({ id }) => !own.some((r) => r.id === id));
-    const people = accounts.filter(({ name }) => mayStart() && name !== user && !own.some((r) => r.peer === name));
-    return [
-      ...own.map((room) => this.#renderOwn(room)),
-      ...others.map((room) => this.#renderJoinable(room)),
-      ...people.map((a) => this.#renderPerson(a)),
+    // Only an exact match overtakes the user's own rooms, which appear before the others.
+    const results = [
+      ...own.map(({ room, rank }) => ({ rank, result: this.#renderOwn(room) })),
+      ...others.map((room) => ({ rank: rank(namesOf(room)), result: this.#renderJoinable(room) })),
+      ...people.map((a) => ({ rank: rank(namesOfUser(a.name, a)), result: this.#renderPerson(a) })),
     ];
+    return results.sort((a, b) => +(b.rank === Rank.exact) - +(a.rank === Rank.exact)).map(({ result }) => result);
   }
 
   #renderPerson(account: Account) {
@@ -248,8 +302,17 @@ export class Finder extends ChatElement {
   }
 
   #renderJoinable(room: Room) {
-    const join = () => operation().rooms.joinRoom({ room: { case: "name", value: room.name } });
-    const tag = html`<span class="tag">${t("join")}</span>`;
+    const isBanned = room.role === MemberRole.BANNED;
+    const join = () =>
+      operation()
+        .rooms.joinRoom({ room: { case: "name", value: room.name } })
+        .catch((err) => {
+          // A ban without an end and a reason looks like any other rejection.
+          throw isBanned && reason(err) === "NOT_ALLOWED"
+            ? new Error(withTerms(t("youAreBanned"), room.restriction))
+            : err;
+        });
+    const tag = html`<span class="tag">${t(isBanned ? "roleBanned" : "join")}</span>`;
     return this.#renderResult(renderSign(room), renderTitle(room), join, tag);
   }
 
@@ -288,11 +351,18 @@ const renderOffer = (sign: Icon, label: string, run: () => unknown) =>
     <span class="avatar sign">${icon(sign)}</span><span class="ellipsis">${label}</span>
   </button></li>`;
 
-/** namesOf returns the names of a room that the elements show. */
-const namesOf = (room: Room) =>
-  `${title(room)} ${room.peer ? displayName(session.mirror.profile(room.peer)) : uniqueName(room)}`;
+/** namesOf returns the names that the elements show for a room, and the key of an archived one. */
+const namesOf = (room: Room): string[] => [
+  givenTitle(room),
+  uniqueName(room) && room.name,
+  room.archived ? room.key : "",
+  ...[room.peer, ...room.otherMembers].flatMap((user) => (user ? namesOfUser(user) : [])),
+];
 
-const storedNamesOf = (room: Room) => `${room.displayName} ${room.name} ${room.peer}`;
+const namesOfUser = (user: string, account = profile(user)) => [displayName(account), hasID(user) ? "" : user];
+
+/** Rank says how well a text matches the names of a result. The best match has the lowest value. */
+const Rank = { exact: 0, wholeWords: 1, parts: 2, none: 3 };
 
 /** This collator ignores case, accents, strokes, and the kind of kana. */
 const collator = new Intl.Collator("en", { sensitivity: "base" });
@@ -307,21 +377,26 @@ const fold = (text: string) =>
     .normalize("NFC");
 
 /**
- * createMatcher returns a function that reports whether a name has all words of
- * a text. The nodes search only public rooms and users, so the other rooms of
- * the user need this approximation of their rule.
+ * createRanking returns a function that compares names with a text, all of whose
+ * words they must contain. The nodes search only public rooms and users, so the
+ * other rooms of the user need this approximation of their rule.
  */
-function createMatcher(text: string): (name: string) => boolean {
-  const words = fold(text)
-    .split(/[\s*]+/)
-    .filter(Boolean);
-  return (name) => {
-    name = fold(name);
-    return words.every((word) => {
-      for (let i = 0; i + word.length <= name.length; i++)
-        if (collator.compare(name.slice(i, i + word.length), word) === 0) return true;
+function createRanking(text: string): (names: string[]) => number {
+  const split = (text: string) => text.split(/[\s*]+/).filter(Boolean);
+  const equals = (a: string, b: string) => collator.compare(a, b) === 0;
+  const words = split(fold(text));
+
+  return (names) => {
+    const all = fold(names.join("\n"));
+    const contains = (word: string) => {
+      for (let i = 0; i + word.length <= all.length; i++) if (equals(all.slice(i, i + word.length), word)) return true;
       return false;
-    });
+    };
+
+    if (!words.every(contains)) return Rank.none;
+    const spell = (words: string[]) => words.join(" ").replaceAll("-", " ");
+    if (all.split("\n").some((name) => equals(spell(split(name)), spell(words)))) return Rank.exact;
+    return words.every((word) => split(all).some((other) => equals(other, word))) ? Rank.wholeWords : Rank.parts;
   };
 }
 

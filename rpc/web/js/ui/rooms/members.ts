@@ -1,7 +1,10 @@
-import { MemberRole, type Member, type Room } from "chat-client";
+import { MemberRole, RestrictionKind, type Member, type Restriction, type Room } from "chat-client";
 import { css, html, nothing } from "lit";
 import { repeat } from "lit/directives/repeat.js";
-import { ask } from "../widgets/dialog.ts";
+import { confirmPlan } from "../widgets/confirm.ts";
+import { applyChange, planChange, roleChange, sendChange, sendSeen } from "../widgets/roomchange.ts";
+import { describeRestriction, liftItem, restrictionItem } from "../message/moderation.ts";
+import { readRestrictions } from "./restrictions.ts";
 import { toPattern } from "../core/directory.ts";
 import { ChatElement, define } from "../core/element.ts";
 import { iconButton } from "../core/icons.ts";
@@ -21,10 +24,11 @@ import { openPanel } from "../widgets/panel.ts";
 import { isHostGuest, nameText, presenceState, shortName, watchPeople } from "../core/person.ts";
 import { showProgress } from "../widgets/progress.ts";
 import { blockItem, reportItem } from "../account/privacy.ts";
-import { hasRoomList, isDirect, mayInvite, mayStart } from "../core/room.ts";
+import { hasRoomList, isDirect, mayInvite, mayModerate, mayStart } from "../core/room.ts";
 import { operation, session } from "../core/session.ts";
 
 const { UNSPECIFIED, BANNED, NONE, INVITED, READER, MEMBER, MODERATOR, OWNER } = MemberRole;
+const { MUTE, BAN } = RestrictionKind;
 
 const roleNames: Partial<Record<MemberRole, keyof Strings>> = {
   [BANNED]: "roleBanned",
@@ -39,12 +43,6 @@ const roleNames: Partial<Record<MemberRole, keyof Strings>> = {
 const maxUnfiltered = 8;
 
 const pageSize = 50;
-
-/** hidesAudience follows the rule of RoomService.ListMembers. */
-function hidesAudience(room?: Room): boolean {
-  const seesMembers = session.usersStartConversations && !isHostGuest(session.user);
-  return !!room?.hidesAudience && !seesMembers && room.role < MODERATOR;
-}
 
 /** The values of ListMembersRequest.role that together list all users. */
 const lists = [UNSPECIFIED, INVITED, BANNED];
@@ -116,26 +114,28 @@ class Members extends ChatElement {
       ? kind.value.roomId === this.roomId
       : kind.case === "roomChanged" && kind.value.room?.id === this.roomId,
   );
+  #restrictions = new Pages<Restriction>(this, () => false);
   #hasFilter = false;
 
-  /** Whether the room hid its audience at the last update. */
-  #isHidden?: boolean;
+  /** Whether the user was a moderator at the last update. */
+  #isModerator = false;
 
-  /** The room and the user's role can change while the list is open. */
+  protected firstUpdated() {
+    this.#pages.start(readMembers(this.roomId, ""));
+  }
+
+  /** The user's role can change while the list is open. */
   protected updated() {
-    const isHidden = hidesAudience(session.mirror.get(this.roomId)?.room);
-    if (isHidden === this.#isHidden) return;
+    const isModerator = (session.mirror.get(this.roomId)?.room.role ?? NONE) >= MODERATOR;
+    if (isModerator === this.#isModerator) return;
 
-    this.#isHidden = isHidden;
-    this.#pages.start(isHidden ? undefined : readMembers(this.roomId, ""));
+    this.#isModerator = isModerator;
+    this.#restrictions.start(isModerator ? readRestrictions(this.roomId) : undefined);
   }
 
   protected render() {
     const room = session.mirror.get(this.roomId)?.room;
     if (!room) return nothing;
-
-    const count = html`<h3>${t("memberCount", { count: room.members })}</h3>`;
-    if (hidesAudience(room)) return html`<header>${count}</header>${renderEmpty("lock", t("membersHidden"))}`;
 
     const { items, isComplete } = this.#pages;
     // A list that still grows is not sorted, or its rows would move.
@@ -143,10 +143,15 @@ class Members extends ChatElement {
     watchPeople(members.map((m) => m.name));
     this.#hasFilter ||= members.length > maxUnfiltered;
 
+    // A room that hides its audience lists only those whom the user has met there.
+    const isSearch = !!this.querySelector("input")?.value;
+    const omitsSome =
+      room.hidesAudience && !this.#isModerator && isComplete && !isSearch && items.length < room.members;
+
     const invite = () => showInvitees(this, room.id, this.back);
     const find = (text: string) => this.#pages.startAfterPause(readMembers(room.id, toPattern(text)), namePauseMs);
     return html`<header>
-        ${count}
+        <h3>${t("memberCount", { count: room.members })}</h3>
         ${
           mayInvite(room)
             ? html`<button type="button" class="button" @click=${invite}>${t("inviteItem")}</button>`
@@ -159,20 +164,28 @@ class Members extends ChatElement {
         (m, i) => m.name || i,
         (m) => this.#renderMember(room, m),
       )}</ul>
-      ${this.#pages.renderEnd("search", t("membersEmpty"))}`;
+      ${
+        omitsSome
+          ? html`<div class="list-end">${renderEmpty("lock", t("membersHidden"))}</div>`
+          : this.#pages.renderEnd("search", t("membersEmpty"))
+      }`;
   }
 
   #renderMember(room: Room, member: Member) {
     const { name, role } = member;
+    const restrictions = this.#restrictions.items.filter(
+      (r) => r.user === name && (r.kind === MUTE || role === BANNED),
+    );
     const notes = [
-      role !== MEMBER && t(roleNames[role]!),
+      role !== MEMBER && !restrictions.some((r) => r.kind === BAN) && t(roleNames[role]!),
+      ...restrictions.map(describeRestriction),
       name === session.user ? t("membersYou") : session.mirror.blocked.includes(name) && t("membersBlocked"),
     ];
 
     const own = [this.#messageItem(room, name), reportItem(this, name, room.id), blockItem(this, name)].filter(
       (item) => !!item,
     );
-    const moderation = this.#moderationItems(room, member).filter((item) => !!item);
+    const moderation = this.#moderationItems(room, member, restrictions).filter((item) => !!item);
     const items: MenuItems = [...moderation, moderation.length > 0 && own.length > 0 && separator, ...own];
 
     const label = t("membersActions", { name: shortName(name) });
@@ -197,43 +210,37 @@ class Members extends ChatElement {
   }
 
   /** #moderationItems returns the changes that the user's role allows. */
-  #moderationItems(room: Room, { name, role }: Member): MenuItems {
-    const isOwner = room.role === OWNER;
-    const mayModerate = isOwner || (room.role === MODERATOR && role < MODERATOR);
-    if (!name || name === session.user || !mayModerate) return [];
+  #moderationItems(room: Room, member: Member, restrictions: Restriction[]): MenuItems {
+    const { name, role } = member;
+    if (!name || !mayModerate(room) || role >= room.role) return [];
 
-    const item = (key: keyof Strings, to: MemberRole, danger = false) => ({
-      label: t(key),
-      danger,
-      run: () => this.#setRole(name, to, role === BANNED),
-    });
-    if (role === BANNED) return [item("membersUnban", NONE)];
+    const item = (key: keyof Strings, to: MemberRole, danger = false) => {
+      const question = { title: t("preview", { name: nameText(name), text: t(key) }), action: t(key), danger: true };
+      return { label: t(key), danger, run: () => applyChange(this, roleChange(room.id, name, to, role), question) };
+    };
+    const ban = restrictions.find((r) => r.kind === BAN) ?? { user: name, kind: BAN };
+    if (role === BANNED) return [liftItem(room, ban)];
     if (role === INVITED) return [item("membersUninvite", NONE)];
+
+    const isOwner = room.role === OWNER;
+    const mute = restrictions.find((r) => r.kind === MUTE);
     return [
-      isOwner && { label: t("transferItem"), run: () => this.#transfer(name) },
+      isOwner && { label: t("transferItem"), run: () => this.#transfer(member) },
       isOwner && role !== MODERATOR && item("membersMakeModerator", MODERATOR),
       role !== MEMBER && item("membersMakeMember", MEMBER),
       role !== READER && item("membersMakeReader", READER),
+      mute && liftItem(room, mute),
+      restrictionItem(this, room, member, MUTE),
       item("membersRemove", NONE, true),
-      { label: `${t("membersBan")}…`, danger: true, run: () => this.#ban(name) },
+      restrictionItem(this, room, member, BAN),
     ];
   }
 
-  async #setRole(user: string, role: MemberRole, endBan = false, op = operation()) {
-    await op.rooms.setRole({ roomId: this.roomId, user, role, endBan });
-    await this.#pages.refresh(); // a large room has no event for a removal
-  }
-
-  #ban(user: string) {
-    const title = t("banTitle", { name: nameText(user) });
-    const question = { title, text: t("banText"), action: t("membersBan"), danger: true };
-    ask(this, question, (_, op) => this.#setRole(user, BANNED, false, op));
-  }
-
-  #transfer(user: string) {
-    const title = t("transferTitle", { name: nameText(user) });
-    const question = { title, text: t("transferText"), action: t("transferAction"), danger: true };
-    ask(this, question, (_, op) => this.#setRole(user, OWNER, false, op));
+  #transfer({ name, role }: Member) {
+    const question = { title: t("transferTitle", { name: nameText(name) }), action: t("transferAction"), danger: true };
+    const change = roleChange(this.roomId, name, OWNER, role);
+    const readPlan = () => planChange(change, () => [t("transferText")]);
+    return confirmPlan(this, question, readPlan, (_, op, expected) => sendChange(change, op, expected));
   }
 }
 define("chat-members", Members);
@@ -275,7 +282,7 @@ class Invitees extends ChatElement {
   }
 
   async #invite(user: string) {
-    await operation().rooms.setRole({ roomId: this.roomId, user, role: INVITED });
+    await sendSeen(roleChange(this.roomId, user, INVITED, NONE));
     this.#roles.set(user, INVITED); // a large room has no event for it
     this.requestUpdate();
     this.querySelector("input")!.focus({ preventScroll: true });

@@ -1,4 +1,12 @@
-import { compareRooms, isMuted, MemberRole, timestampDate, type MirroredRoom, type Room } from "chat-client";
+import {
+  compareRooms,
+  countNotifying,
+  isMuted,
+  MemberRole,
+  timestampDate,
+  type MirroredRoom,
+  type Room,
+} from "chat-client";
 import { css, html, nothing, type PropertyValues } from "lit";
 import { guard } from "lit/directives/guard.js";
 import { live } from "lit/directives/live.js";
@@ -16,11 +24,21 @@ import { openMenu } from "../widgets/menu.ts";
 import { renderAddition, rendererOf } from "../message/addition.ts";
 import { summarize } from "../message/message.ts";
 import { declineInvitation, renderWaiting } from "../widgets/notice.ts";
-import { isGuest, isolate, listNames, nameText, presenceState, previewName, watchPeople } from "../core/person.ts";
+import {
+  isGuest,
+  isolate,
+  isolateText,
+  listNames,
+  nameText,
+  presenceState,
+  previewName,
+  watchPeople,
+} from "../core/person.ts";
 import { showProgress } from "../widgets/progress.ts";
 import { isDirect, mayStart, parentRoom, partnerOf, renderSign, renderTitle, title } from "../core/room.ts";
 import { operation, session } from "../core/session.ts";
-import { previewDraft, renderUnsent } from "./unsent.ts";
+import { listUnsent } from "../composer/drafts.ts";
+import { previewDraft, previewEdit, renderUnsent, toUnsentThread } from "./unsent.ts";
 
 /** The number of recent threads that the list shows even if they are read. */
 const recentThreads = 3;
@@ -225,6 +243,9 @@ export class RoomList extends ChatElement {
       height: 9px;
       padding: 0;
     }
+    chat-rooms .count.dot.quiet {
+      background: color-mix(in srgb, var(--ink) 35%, transparent);
+    }
     chat-rooms .invitation {
       margin-bottom: 6px;
       border: 1px solid var(--line);
@@ -400,14 +421,24 @@ export class RoomList extends ChatElement {
     const select = (section: string) => listed.filter((r) => !r.room.threadRoot && sectionOf(r.room) === section);
     const threads = listed.filter((r) => r.room.threadRoot);
     const current = open && threads.includes(open) ? openKey : openRoom;
-    const recent = threads.filter((r, i) => i < recentThreads || r.room.unread || r.key === current);
+
+    // An entry that waits for the user is shown however old it is.
+    const unsent = listUnsent();
+    const isDue = (r: MirroredRoom) => r.key === current || isUnread(r) || unsent.has(r.key) || !!previewEdit(r);
+    const recent = threads.filter((r, i) => i < recentThreads || r.room.unread || isDue(r));
     const shownThreads = this.showsAllThreads ? threads : recent;
     mirror.requestRoots(shownThreads);
 
+    const unfollowed = [...unsent].flatMap((key) => {
+      const isMissing = key.includes("/") && key !== openKey && !mirror.peekThreads().some((r) => r.key === key);
+      const parent = isMissing && listed.find((r) => key.startsWith(`${r.key}/`));
+      return parent ? toUnsentThread(key, parent) : [];
+    });
+
     const invitations = select("invitations");
     const favorites = select("favorites");
-    const conversations = [...select("conversations"), ...shownThreads].sort(compareRooms);
-    const others = conversations.filter((r, i) => i < this.#maxShown || this.filter || r.key === current);
+    const conversations = [...select("conversations"), ...shownThreads, ...unfollowed].sort(compareRooms);
+    const others = conversations.filter((r, i) => i < this.#maxShown || this.filter || isDue(r));
 
     // Tab stops at one conversation, and the arrow keys reach the others.
     const all = [...favorites, ...others];
@@ -450,25 +481,38 @@ export class RoomList extends ChatElement {
   #renderEntry(r: MirroredRoom, isOpen: boolean, isTabStop: boolean) {
     const { mirror } = session;
     const { room, last } = r;
-    const muted = isMuted(room);
+    const parent = parentOf(r);
+    const muted = isMuted(room) || (!!parent && isMuted(parent));
+    const count = countNotifying(room, parent);
     const partner = partnerOf(room);
     const people = [room.peer, ...room.otherMembers, last?.sender, ...r.typing].map(
       (user) => user && mirror.profile(user),
     );
     const today = new Date().toDateString();
     const draft = isOpen ? "" : previewDraft(r.key);
-    const inputs = [r, draft, isOpen, isTabStop, muted, mirror.presence(partner), locale.strings, today, ...people];
+    const edit = previewEdit(r);
+    const inputs = [
+      r,
+      draft,
+      edit,
+      isOpen,
+      isTabStop,
+      muted,
+      mirror.presence(partner),
+      locale.strings,
+      today,
+      ...people,
+    ];
     const labeled = rendererOf(this, "roomLabel") && parentRoom(r.key);
 
     return guard([...inputs, labeled], () => {
-      const isUnread = room.notificationSettings?.markedUnread || (room.unread > 0 && !muted);
       const presence = presenceState(partner);
       const label = room.threadRoot
         ? html`<bdi class="ellipsis">${(r.root && summarize(r.root)) || t("thread")}</bdi>`
         : renderTitle(room);
-      const preview = renderUnsent(r, draft) ?? previewText(r);
+      const preview = renderUnsent(r, draft, edit) ?? previewText(r);
 
-      return html`<li><button type="button" class="entry ${isUnread ? "unread" : ""} ${muted ? "muted" : ""}"
+      return html`<li><button type="button" class="entry ${isUnread(r) ? "unread" : ""} ${muted ? "muted" : ""}"
         part="room-entry ${isOpen ? "open-room-entry" : ""}" aria-current=${isOpen ? "true" : nothing}
         data-key=${r.key} tabindex=${isTabStop ? 0 : -1} @click=${() => this.navigate({ key: r.key })}>
         ${renderSign(room)}
@@ -480,7 +524,7 @@ export class RoomList extends ChatElement {
             ${last?.createTime ? html`<time>${formatAge(timestampDate(last.createTime))}</time>` : nothing}
           </span>
           <span class="line">
-            <span class="preview ellipsis" part="preview">${preview}</span>${renderCount(room, muted)}
+            <span class="preview ellipsis" part="preview">${preview}</span>${renderCount(room, count)}
           </span>
           ${renderAddition(this, "roomLabel", labeled)}
         </span>
@@ -538,17 +582,29 @@ function renderSection(
   </div>`;
 }
 
-function renderCount(room: Room, muted: boolean) {
-  const mentions = isDirect(room) ? 0n : room.unreadMentions;
-  const count = mentions || room.unread;
-  if (!count && !room.notificationSettings?.markedUnread) return nothing;
+const parentOf = ({ room }: MirroredRoom) => room.threadRoot && session.mirror.get(room.threadRoot.roomId)?.room;
 
-  const isPersonal = mentions || isDirect(room) || room.key;
-  const countStyle = isPersonal && !muted ? "mentions" : "";
-  const style = count ? countStyle : "dot";
-  const label = !count ? t("markedUnread") : t(mentions ? "mentionCount" : "unreadMessages", { count });
-  return html`<span class="count ${style}" part="count" role="img" aria-label=${count > 99 ? t("manyUnread") : label}
-    >${mentions ? "@" : ""}${count ? formatUnread(count) : ""}</span>`;
+/** isUnread reports whether an entry adds to the badge, or the user has marked it. */
+const isUnread = (r: MirroredRoom) =>
+  !!r.room.notificationSettings?.markedUnread || countNotifying(r.room, parentOf(r)) > 0;
+
+/** renderCount shows what a room adds to the badge. Other unread messages get only a gray dot. */
+function renderCount(room: Room, count: bigint) {
+  const render = (style: string, label: string, text = "") =>
+    html`<span class="count ${style}" part="count" role="img" aria-label=${label}>${text}</span>`;
+  if (!count && room.notificationSettings?.markedUnread) return render("dot", t("markedUnread"));
+  if (!count) return room.unread ? render("dot quiet", t("newMessages")) : nothing;
+
+  const mentions = isDirect(room) ? 0n : room.unreadMentions;
+  const describe = (key: "mentionCount" | "unreadMessages", count: bigint) =>
+    count > 99 ? t("manyUnread") : t(key, { count });
+  if (mentions === count) return render("mentions", describe("mentionCount", count), `@${formatUnread(count)}`);
+
+  const isPersonal = isDirect(room) || room.key;
+  return [
+    mentions ? render("mentions", describe("mentionCount", mentions), "@") : nothing,
+    render(isPersonal ? "mentions" : "", describe("unreadMessages", count), formatUnread(count)),
+  ];
 }
 
 /** previewText returns the newest message of a room as one line. */
@@ -557,8 +613,7 @@ function previewText({ room, last: m, typing }: MirroredRoom): string {
   if (!m) return room.topic ? isolate(room.topic) : t("previewEmpty");
   if (m.deleteTime) return t("messageDeleted");
 
-  // A control character could end the isolation.
-  const text = isolate(summarize(m).replace(/\p{Bidi_Control}/gu, ""));
+  const text = isolateText(summarize(m));
   if (m.sender === session.user) return t("previewOwn", { text });
   const omitsSender = m.system || isDirect(room) || m.sender === partnerOf(room);
   return omitsSender ? text : t("preview", { name: previewName(m.sender), text });

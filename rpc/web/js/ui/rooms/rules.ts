@@ -1,6 +1,7 @@
-import { MemberRole, RoomKind, type Operation, type Room, type Rules, type Settings } from "chat-client";
+import { MemberRole, RoomKind, type Room, type Rules, type Settings } from "chat-client";
 import { newest } from "../widgets/confirm.ts";
 import { ask, type Field } from "../widgets/dialog.ts";
+import { applyChange } from "../widgets/roomchange.ts";
 import { formatDuration, t, type Strings } from "../core/locale.ts";
 import { session } from "../core/session.ts";
 
@@ -19,28 +20,29 @@ type Option = [value: string, label: string];
  */
 export async function changeRules(from: Node, room: Room) {
   const root = from.getRootNode();
-  const { rooms, cluster } = session.client;
-  const readSettings = async () => (await cluster.getSettings({}, newest)).settings!;
-  const readRules = async () => (await rooms.getRoom({ roomId: room.id }, newest)).room!.rules;
-  const fields = createFields(room, await readSettings());
+  const settings = (await session.client.cluster.getSettings({}, newest)).settings!;
+  askForRules(root, room, t("rulesTitle"), createFields(room, settings), settings);
+}
 
-  const save = async (rules: object, op: Operation) => {
-    const rulesMask = { paths: Object.keys(rules).map(toSnakeCase) };
-    await op.rooms.updateRoom({ roomId: room.id, rules, rulesMask });
-  };
+/** changeSlowMode is changeRules for a moderator, who can change only that rule. */
+export const changeSlowMode = (from: Node, room: Room) =>
+  askForRules(from.getRootNode(), room, t("rulesSlowMode"), [slowModeField(room)]);
 
-  const dialog = ask(root, { title: t("rulesTitle"), fields, action: t("save") }, async (values, op) => {
-    const changed = fields.filter(({ name, value }) => values[name] !== value);
-    const changes = Object.fromEntries(changed.map(({ name }) => [name, parseRule(name, values[name])]));
+function askForRules(root: Node, room: Room, title: string, fields: Field[], settings?: Settings) {
+  ask(root, { title, fields, action: t("save") }, async (values, op) => {
+    // Another user may have changed the other rules in the meantime.
+    const changed = fields.filter(({ name, value }) => values[name] !== value || fields.length === 1);
     if (!changed.length) return;
-    if (!("retention" in changes)) return save(changes, op);
 
-    const text = describeLoss((await readRules())?.retention, changes.retention as Duration, await readSettings());
-    if (!text) return save(changes, op);
+    const rules = Object.fromEntries(changed.map(({ name }) => [name, parseRule(name, values[name])]));
+    const value = { roomId: room.id, rules, rulesMask: { paths: Object.keys(rules).map(toSnakeCase) } };
 
-    // The next dialog opens after this dialog has closed.
-    const warning = { title: t("rulesLossTitle"), text, action: t("rulesLossAction"), danger: true };
-    if (dialog.open) setTimeout(() => ask(root, warning, (_, op) => save(changes, op)));
+    const age = "retention" in rules ? retentionOf(rules.retention as Duration, settings) : Infinity;
+    const warning = age < Infinity ? t("rulesLossText", { duration: formatDuration(age) }) : "";
+    const question = warning
+      ? { title: t("rulesLossTitle"), action: t("rulesLossAction"), danger: true }
+      : { title, action: t("save"), danger: true };
+    await applyChange(root, { case: "updateRoom", value }, question, op, warning);
   });
 }
 
@@ -67,7 +69,6 @@ function createFields(room: Room, settings: Settings): Field[] {
     option(OWNER, "rulesOwner"),
     option(NOBODY, "rulesNobody"),
   ];
-  const pauses = [option(0, "rulesOff"), ...[10, 30, minute, 5 * minute, hour].map(durationOption)];
 
   const checkbox = (name: "hideHistory" | "guestsAllowed", key: keyof Strings) => ({
     name,
@@ -80,11 +81,19 @@ function createFields(room: Room, settings: Settings): Field[] {
     select("send", "rulesSend", roles, rules.send || MEMBER),
     select("threadReply", "rulesThreadReply", [option(0, "rulesSenders"), ...roles], rules.threadReply ?? 0),
     select("invite", "rulesInvite", roles, rules.invite || MEMBER),
-    { ...select("slowMode", "rulesSlowMode", pauses, rules.slowMode?.seconds ?? 0), hint: t("rulesSlowModeHint") },
+    slowModeField(room),
     ...(room.keepsVersions ? [] : [retentionField(rules.retention, settings)]),
     { ...checkbox("hideHistory", "rulesHideHistory"), hint: t("rulesHideHistoryHint") },
     ...(room.kind === RoomKind.PUBLIC ? [checkbox("guestsAllowed", "rulesGuests")] : []),
   ];
+}
+
+function slowModeField({ rules }: Room): Field {
+  const pauses: Option[] = [["0", t("rulesOff")], ...[10, 30, minute, 5 * minute, hour].map(durationOption)];
+  return {
+    ...select("slowMode", "rulesSlowMode", pauses, rules?.slowMode?.seconds ?? 0),
+    hint: t("rulesSlowModeHint"),
+  };
 }
 
 /** retentionField offers only ages that take effect, and shows the effect of each rule. */
@@ -117,12 +126,6 @@ function select(name: string, key: keyof Strings, options: Option[], current: nu
 function parseRule(name: string, value: string | boolean) {
   if (name === "slowMode" || name === "retention") return value === "" ? undefined : { seconds: BigInt(value) };
   return typeof value === "boolean" ? value : Number(value);
-}
-
-/** describeLoss returns a warning if a new rule deletes messages earlier, and otherwise "". */
-function describeLoss(old: Duration, wanted: Duration, settings: Settings): string {
-  const [before, after] = [old, wanted].map((rule) => retentionOf(rule, settings));
-  return after < before ? t("rulesLossText", { duration: formatDuration(after) }) : "";
 }
 
 const durationOption = (seconds: number): Option => [String(seconds), formatDuration(seconds)];

@@ -43,6 +43,8 @@ export type Submit = (values: Record<string, any>, op: Operation) => unknown;
 /** The milliseconds after which a dialog says that it is waiting. */
 const waitingDelay = 2000;
 
+const blank = /^[\s\p{Default_Ignorable_Code_Point}]*$/u;
+
 const styles = css`
   .dialog {
     width: 420px;
@@ -199,7 +201,13 @@ export function ask(from: Node, question: Question, run?: Submit): HTMLDialogEle
     const button = dialog.querySelector("footer > :last-child")!;
     if (button.ariaDisabled) return;
 
-    const { elements } = e.target as HTMLFormElement;
+    const form = e.target as HTMLFormElement;
+    const { elements } = form;
+    // To the browser, a space is a value.
+    for (const input of form.querySelectorAll<HTMLInputElement>("[required]:not([type=password])"))
+      if (blank.test(input.value)) input.value = "";
+    if (!form.reportValidity()) return;
+
     const values = fields.map(({ name }) => [name, readValue(elements.namedItem(name) as HTMLInputElement)]);
 
     const error = dialog.querySelector("footer > .error")!;

@@ -1,12 +1,13 @@
-import { reason, type Room } from "chat-client";
+import { MemberRole, reason, type Room } from "chat-client";
 import { css, html, nothing } from "lit";
 import { hasDirectory } from "../core/directory.ts";
-import { explainOutage, unlessGone } from "../core/errors.ts";
+import { explain, explainOutage, unlessLeft } from "../core/errors.ts";
 import { icon, type Icon } from "../core/icons.ts";
 import { t } from "../core/locale.ts";
 import { nameText } from "../core/person.ts";
+import { banOf } from "../core/restriction.ts";
 import { showProgress } from "./progress.ts";
-import { hasRoomList, title } from "../core/room.ts";
+import { hasRoomList, inRoom, title } from "../core/room.ts";
 import { operation, retryDelay, session } from "../core/session.ts";
 
 export const noticeStyles = css`
@@ -79,6 +80,7 @@ export function renderClosed() {
  * non-member whether a private room exists.
  */
 export function renderRejection(error: unknown, retry: () => void) {
+  if (banOf(error)) return renderNotice("block", explain(error));
   return isClosed(error)
     ? renderNotice("lock", t("NO_SUCH_ROOM"))
     : renderNotice("thread", explainOutage(error), retry);
@@ -88,10 +90,10 @@ const isClosed = (error: unknown) => ["NO_SUCH_ROOM", "NOT_MEMBER"].includes(rea
 
 /**
  * retryRejection calls retry later, unless the error of renderRejection is
- * final. failures is the number of attempts so far.
+ * final. A ban is not final. failures is the number of attempts so far.
  */
 export function retryRejection(error: unknown, failures: number, retry: () => void) {
-  if (error && !isClosed(error)) setTimeout(retry, retryDelay(failures + 1));
+  if (error && (!isClosed(error) || banOf(error))) setTimeout(retry, retryDelay(failures + 1));
 }
 
 /**
@@ -109,8 +111,15 @@ export function renderPublicRoom(from: Node, roomId: string) {
     <div><button type="button" class="button primary" @click=${join}>${t("join")}</button></div></div>`;
 }
 
-/** declineInvitation also succeeds if the room is gone. */
-export const declineInvitation = (room: Room) => operation().rooms.leaveRoom({ roomId: room.id }).catch(unlessGone);
+/** declineInvitation also succeeds if the invitation is gone, but never ends a membership. */
+export async function declineInvitation({ id: roomId }: Room) {
+  try {
+    await operation().rooms.leaveRoom({ roomId, expected: { role: MemberRole.INVITED } });
+  } catch (err) {
+    if (reason(err) === "CHANGED_ELSEWHERE") throw new Error(inRoom(roomId, t("alreadyJoined")));
+    unlessLeft(err);
+  }
+}
 
 /** renderInvitation lets the user accept or decline an invitation. */
 export function renderInvitation(room: Room) {

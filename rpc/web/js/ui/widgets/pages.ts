@@ -6,6 +6,7 @@ import { changesAccess, sharedRoomOf } from "../core/events.ts";
 import { icon, type Icon } from "../core/icons.ts";
 import { t } from "../core/locale.ts";
 import { renderAvatar, renderName } from "../core/person.ts";
+import { afterReconnection } from "../core/reconnection.ts";
 import { session } from "../core/session.ts";
 
 /** ReadPage returns the items of a page, and the token of the next page. */
@@ -28,6 +29,14 @@ const refreshPauseMs = 500;
  * that the user does not follow. So an open list is read again at this interval.
  */
 const pollMs = 30_000;
+
+/** The lists that are in the page. */
+const openLists = new Set<Pages<any>>();
+
+/** refreshLists reads all lists again, after a change of the user that may have no event. */
+export function refreshLists() {
+  for (const list of openLists) void list.refresh();
+}
 
 /**
  * Pages loads the list of a panel page by page, and draws what follows the
@@ -61,9 +70,13 @@ export class Pages<T> implements ReactiveController {
     this.#isOutdatedBy = isOutdatedBy;
     this.#patch = patch;
     host.addController(this);
+    afterReconnection(host, () => {
+      if (this.#state === "failed") void this.refresh();
+    });
   }
 
   hostConnected() {
+    openLists.add(this);
     const { mirror } = session;
     let { rollbacks } = mirror;
     this.#unsubscribe = mirror.subscribe((event) => {
@@ -95,6 +108,7 @@ export class Pages<T> implements ReactiveController {
   }
 
   hostDisconnected() {
+    openLists.delete(this);
     this.#unsubscribe?.();
     clearInterval(this.#pollTimer);
     this.#running?.abort();
@@ -327,6 +341,8 @@ export const listStyles = css`
   chat-panel .users small {
     color: var(--soft);
     font-size: 0.85em;
+    overflow: clip;
+    overflow-wrap: anywhere;
   }
   chat-panel .users .button {
     flex: none;

@@ -1,8 +1,9 @@
-import { isEdit, reason, type PendingChange } from "chat-client";
+import { errorMetadata, isEdit, reason, type PendingChange } from "chat-client";
 import { html } from "lit";
 import type { PublicElement } from "../core/element.ts";
 import { explain } from "../core/errors.ts";
 import { t, type Strings } from "../core/locale.ts";
+import { inRoom, labelOf } from "../core/room.ts";
 import { session } from "../core/session.ts";
 import { ask } from "./dialog.ts";
 import { showProgress } from "./progress.ts";
@@ -23,7 +24,8 @@ export function showPending(element: PublicElement) {
   // A dialog in a hidden element would block the page, and could not be closed.
   if (!mirror.changes.length || !element.checkVisibility()) return;
 
-  for (const { error, result } of mirror.changes) {
+  for (const { change, error, result } of mirror.changes) {
+    labelOf(change.roomId); // the user may lose the room before the change fails
     if (error || followed.has(result)) continue;
     followed.add(result);
     void showProgress(element.renderRoot, result);
@@ -32,7 +34,8 @@ export function showPending(element: PublicElement) {
   const failed = mirror.changes.filter((c) => c.error && !isEdit(c)); // see showStranded
   if (!failed.length || dialog?.isConnected) return;
 
-  const text = [...new Set(failed.map(describeFailure))].map((line) => html`<p>${line}</p>`);
+  const lines = failed.map((c) => inRoomOf(c.change.roomId, c.error, describeFailure(c)));
+  const text = [...new Set(lines)].map((line) => html`<p>${line}</p>`);
   dialog = ask(element.renderRoot, { title: t("failed"), text });
   dialog.addEventListener("close", () => failed.forEach((c) => mirror.dismiss(c)));
 }
@@ -56,3 +59,7 @@ function describeFailure({ change, error }: PendingChange): string {
   if (reason(error) === "UNKNOWN_OUTCOME" && change.kind !== "withdraw") return t("mayNotBeSaved");
   return `${t(failures[change.kind] ?? "failedChange")} ${explain(error)}`;
 }
+
+/** inRoomOf is inRoom for a failure. After a move, its key names another room. */
+export const inRoomOf = (key: string, error: unknown, text: string) =>
+  errorMetadata(error).moved ? text : inRoom(key, text);
