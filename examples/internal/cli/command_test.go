@@ -12,6 +12,7 @@ import (
 
 	"example.com/chat"
 	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/rpc/admin"
 	"example.com/chat/rpc/chattest"
 	"example.com/chat/rpc/client"
 )
@@ -160,10 +161,20 @@ func TestCommands(t *testing.T) {
 			{alice, "/rules sing=member", `"sing=member" is not a rule`},
 			{alice, "/unban bob", "bob is not banned from #lobby"},
 			{alice, "/members", "bob          moderator"},
+			{alice, "/mute_user bob spam", `"spam" is not a time`},
+			{alice, "/mute_user bob 10m no /spam\x1b[2J", "bob is muted in #lobby until "},
+			{bob, "", "* you are muted in #lobby until "},
+			{bob, "hello", " (reason: no /spam)\n"},
+			{alice, "/restrictions", "bob is muted in #lobby until "},
+			{alice, "/unmute_user Bob", "Bob is no longer muted in #lobby"},
+			{bob, "", "* you are no longer muted or banned in #lobby"},
+			{alice, "/unmute_user bob", "bob is not muted in #lobby"},
 			{alice, "/ban bob", "* bob is banned from #lobby\n"},
 			{bob, "hello?", `there is no command "hello?"`}, // the conversation is closed
 			{alice, "/kick Bob", "Bob is already banned from #lobby"},
 			{bob, "join lobby", "you are banned"},
+			{alice, "/ban bob forever rude", "bob is banned from #lobby (reason: rude)"},
+			{bob, "join lobby", "you are banned from this room (reason: rude)"},
 			{alice, "/unban bob", "bob is no longer banned from #lobby\n"},
 
 			{alice, "/create plans --private", "you are in #plans"},
@@ -364,5 +375,23 @@ func TestCommands_ThreadWithoutRoot(t *testing.T) {
 
 		alice.enter("/thread #lobby:1 later", "")
 		alice.enter("/thread #lobby:1", "later")
+	})
+}
+
+// A user learns of a mute everywhere, and of its end.
+func TestCommands_MuteEverywhere(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := chattest.New(t, 1)
+		bob := newTestUser(t, c)
+		bob.enter("register bob", "bob")
+		bob.enter("create lobby", "#lobby")
+
+		if _, err := c.Nodes[0].Admin().Mute(t.Context(), admin.Everywhere, "bob", time.Minute, "spam"); err != nil {
+			t.Fatal(err)
+		}
+		bob.enter("", "* you are muted everywhere until ")
+		bob.enter("/send --json #lobby hello", "(reason: spam)")
+		time.Sleep(time.Minute)
+		bob.enter("", "* you are no longer muted everywhere")
 	})
 }

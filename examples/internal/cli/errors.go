@@ -81,6 +81,10 @@ var explanations = []struct {
 // explain returns a sentence about an error, and the next step of the user,
 // which may be empty.
 func explain(err error) (text, next string) {
+	if r, ok := client.RestrictionOf(err); ok {
+		return "you are " + describeRestriction(r, "this room"), ""
+	}
+
 	for _, e := range explanations {
 		if !errors.Is(err, e.err) {
 			continue
@@ -109,6 +113,12 @@ func explain(err error) (text, next string) {
 func (p printer) printError(err error) {
 	text, next := explain(err)
 	object := map[string]any{"reason": errorReason(err), "message": p.commandText(text)}
+	if r, ok := client.RestrictionOf(err); ok {
+		object["message"] = text
+		object["restriction"] = restrictionObject(r)
+		p.print(map[string]any{"error": object}, "%s%s", trustedText(p.program), text) // the reason is a user's text
+		return
+	}
 	if next != "" {
 		object["next"] = p.commandText(next)
 		next = "; " + next

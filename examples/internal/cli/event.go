@@ -188,6 +188,9 @@ type listener struct {
 	// from another user and passes the notification settings.
 	isInteractive bool
 
+	// muteEverywhere is the restriction in the last event about the account.
+	muteEverywhere client.Restriction
+
 	growing growingMessages
 	markers sync.Map // the last message of each room for which markRead runs
 }
@@ -269,7 +272,9 @@ func (l *listener) show(ctx context.Context, e client.Event) {
 	out := l.out
 	out.avoidsCalls = l.isCrowded(ctx, r)
 	object := map[string]any{"event": e.Kind.String(), "cursor": e.Cursor, "time": e.Time}
-	switch {
+	switch notice := l.describeOwnRestriction(e, r); {
+	case notice != "" && !l.out.json:
+		l.out.print(nil, "* %s", notice)
 	case e.Kind == client.MessageSent:
 		isShown := isOpen && e.Message.Seq <= open.shown
 		isQuiet := !isOpen && l.isQuiet(ctx, e, r)
@@ -363,7 +368,11 @@ func changeObject(e client.Event, r client.Room) map[string]any {
 	case client.SettingsChanged:
 		return settingsObject(r)
 	case client.AccountChanged:
-		return profileObject(e.Account)
+		o := profileObject(e.Account)
+		o["restriction"] = restrictionObject(e.Account.Restriction)
+		return o
+	case client.RestrictionChanged:
+		return map[string]any{"conversation": placeName(r), "restriction": restrictionObject(e.Room.Restriction)}
 	case client.ArchiveChanged:
 		return map[string]any{"conversation": placeName(r), "archived": e.Room.Archived}
 	case client.BlocksChanged, client.SavedChanged:

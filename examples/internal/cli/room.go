@@ -335,12 +335,16 @@ func (s *session) findBan(ctx context.Context, room, user string) (r client.Room
 		if err != nil {
 			return r, false, err
 		}
-		namesAreIDs := s.out.directory != nil
-		if m.Name == user || (!namesAreIDs && client.SameName(m.Name, user)) {
+		if s.isSameUser(m.Name, user) {
 			return r, true, nil
 		}
 	}
 	return r, false, nil
+}
+
+func (s *session) isSameUser(a, b string) bool {
+	namesAreIDs := s.out.directory != nil
+	return a == b || (!namesAreIDs && client.SameName(a, b))
 }
 
 // describeRole returns the end of a sentence about a user who has got a role.
@@ -394,11 +398,12 @@ func roleRules(r *client.Rules) []roleRule {
 		{"pin", &r.Pin, client.RoleModerator},
 		{"mention_everyone", &r.MentionEveryone, client.RoleModerator},
 		{"thread_reply", &r.ThreadReply, cmp.Or(r.Send, client.RoleMember)},
+		{"set_slow_mode", &r.SetSlowMode, client.RoleModerator},
 	}
 }
 
-// changeRule changes one rule, such as send=moderator.
-func changeRule(r *client.Rules, text string) (err error) {
+// ChangeRule changes one rule, such as send=moderator.
+func ChangeRule(r *client.Rules, text string) (err error) {
 	key, value, _ := strings.Cut(text, "=")
 	switch key {
 	case "slow_mode":
@@ -433,14 +438,14 @@ func showRules(ctx context.Context, s *session, in arguments) error {
 
 	rules := r.Rules
 	for _, text := range in.args[1:] {
-		if err := changeRule(&rules, text); err != nil {
+		if err := ChangeRule(&rules, text); err != nil {
 			return err
 		}
 	}
 	if len(in.args) > 1 {
 		changed, err := s.client.ChangeRules(ctx, r.ID, func(current *client.Rules) {
 			for _, text := range in.args[1:] {
-				_ = changeRule(current, text) // the loop above has checked it
+				_ = ChangeRule(current, text) // the loop above has checked it
 			}
 		})
 		if err != nil {
@@ -449,6 +454,9 @@ func showRules(ctx context.Context, s *session, in arguments) error {
 		rules = changed.Rules
 	}
 
+	if r.Key != "" {
+		rules.SetSlowMode = cmp.Or(rules.SetSlowMode, client.RoleNobody)
+	}
 	object := map[string]any{
 		"room":           roomField(r),
 		"slow_mode":      rules.SlowMode.String(),
