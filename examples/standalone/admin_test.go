@@ -96,6 +96,11 @@ func TestAdmin(t *testing.T) {
 	a.want("delete-room key=order:1 --yes", "error: .*legal hold")
 	a.want("set-record-keeping key=order:1 --legal-hold=false --keep-versions=false --yes", `r\d+ +false +false`)
 
+	a.want("mute key=order:1 alice --for 1h", "^done")
+	a.want("list-restrictions --json", `^{"kind":"RESTRICTION_KIND_MUTE","user":"alice"`)
+	a.succeeded["restrict"] = a.succeeded["mute"]
+	a.succeeded["previewchange"] = a.succeeded["deleteroom"]
+
 	a.checkImport()
 	a.checkSettings()
 
@@ -106,10 +111,10 @@ func TestAdmin(t *testing.T) {
 
 	a.want("delete-account echo", "keep its messages.*\nerror: nothing was done")
 	a.want("delete-account echo --erase --yes", "all its messages.*\ndone")
-	a.want("delete-account echo --erase --yes", "error: .*already deleted")
+	a.want("delete-account echo --erase --yes", "^done; .*already deleted")
 	a.want("create-account echo --kind bot", "error: .*the name is taken.*admin release-name")
 	a.want("release-name Echo", "^done")
-	a.want("release-name echo", "error: .*no deleted account or room holds this name")
+	a.want("release-name echo", "^done; .*already released")
 	a.want("create-account echo --kind bot", "echo +bot")
 
 	a.want("update-account alice --quota 2GiB", "alice .*quota 2048 MiB")

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -44,6 +45,12 @@ func printAccounts(c *call, accounts ...*adminpb.ManagedAccount) {
 		}
 		if m.Disabled {
 			kind += ", disabled"
+		}
+		if r := m.Account.Restriction; r.GetKind() == kindMute {
+			kind += ", muted"
+		}
+		if end := m.Account.Restriction.GetEndTime(); end != nil {
+			kind += " until " + formatTimestamp(end)
 		}
 		c.printRow(m, m.Account.Name, kind, formatTimestamp(m.Account.LoginTime),
 			formatUsage(m.StoredBytes, m.QuotaBytes), formatUsage(m.FileBytes, m.FileQuotaBytes),
@@ -87,7 +94,10 @@ func createAccount(ctx context.Context, c *call) error {
 func updateAccount(ctx context.Context, c *call) error {
 	changesAccount := c.kind != 0 || c.password || c.operator != nil || c.disabled != nil || c.endSessions
 	changesQuota := c.settings.QuotaBytes != nil || c.settings.FileQuotaBytes != nil
-	if !changesAccount && !changesQuota {
+	switch {
+	case c.hasTerms() && (c.disabled == nil || !*c.disabled):
+		return config.UsageErrorf("--for and --reason need --disabled; admin mute everywhere mutes a user")
+	case !changesAccount && !changesQuota:
 		return config.UsageErrorf("no flag specifies a change")
 	}
 	password, err := readPassword(ctx, c)
@@ -99,12 +109,20 @@ func updateAccount(ctx context.Context, c *call) error {
 		return err
 	}
 
+	disabled := c.disabled
+	if c.hasTerms() {
+		if _, err := restrict(ctx, c, "", c.arguments[0], kindBan); err != nil {
+			return err
+		}
+		disabled = nil // it would take the end from the ban
+	}
+
 	resp, err := c.cluster.UpdateAccount(ctx, &adminpb.UpdateAccountRequest{
 		User:           c.arguments[0],
 		Kind:           c.kind,
 		Password:       password,
 		Operator:       c.operator,
-		Disabled:       c.disabled,
+		Disabled:       disabled,
 		EndSessions:    c.endSessions,
 		QuotaBytes:     c.settings.QuotaBytes,
 		FileQuotaBytes: c.settings.FileQuotaBytes,
@@ -114,10 +132,8 @@ func updateAccount(ctx context.Context, c *call) error {
 	}
 
 	printAccounts(c, resp.Account)
-	if resp.Created {
-		// As for a deletion, the lockout stays, because the ID may be right.
-		return fmt.Errorf("%q had no account, so it has got a disabled one; if the ID is wrong, disable the right one%s",
-			c.arguments[0], old.suggestion())
+	if resp.Created || (c.hasTerms() && old.account == nil) {
+		return old.lockoutError("disabled")
 	}
 	if !c.password && !c.endSessions {
 		c.noteIfEqual(old.account, resp.Account)
@@ -164,6 +180,10 @@ func deleteAccount(ctx context.Context, c *call) error {
 		return explainHeldAccount(ctx, c, heldRoom)
 	}
 
+	if !c.yes {
+		previewRoomsOfAccount(c, found.preview)
+	}
+
 	isErasable := found.preview.GetErasable()
 	isDeleted := isErasable || found.preview.GetDeleted()
 	switch {
@@ -177,8 +197,8 @@ func deleteAccount(ctx context.Context, c *call) error {
 		return c.printDone(nil, found.name+" was already deleted")
 	case isDeleted:
 		// An account that was deleted below feature level 3 looks like an erased one.
-		return fmt.Errorf("%q was already deleted, and this name leads to no further messages; "+
-			"if you still see some, erase them with admin delete-messages --erase", found.name)
+		return c.printDone(nil, found.name+" was already deleted, and has nothing left to erase",
+			"if you still see messages after some minutes, erase them with admin delete-messages --erase")
 	case !c.yes: // with --yes, the cluster locks a user of the application out all the same
 		return fmt.Errorf("%w: %q%s", client.ErrNoSuchUser, found.name, found.suggestion())
 	}
@@ -188,6 +208,20 @@ func deleteAccount(ctx context.Context, c *call) error {
 
 	_, err = c.cluster.DeleteAccount(ctx, &adminpb.DeleteAccountRequest{User: found.name, Erase: c.erase})
 	return c.printDone(err)
+}
+
+// previewRoomsOfAccount says what the deletion of an account does to its rooms.
+func previewRoomsOfAccount(c *call, p *adminpb.DeletionPreview) {
+	if rooms := p.GetOwnedRooms(); rooms.GetCount() > 0 {
+		c.printDetail("these rooms get another owner or none: " + formatSample(rooms.Names, rooms.Count))
+	}
+	if rooms := p.GetAbandonedRooms(); rooms.GetCount() > 0 {
+		c.printDetail("these private rooms lose their last member, and are deleted with their last author: " +
+			formatSample(rooms.Names, rooms.Count))
+	}
+	if count := p.GetDeletedDirectRooms(); count > 0 {
+		c.printDetail("this deletes " + formatCount(uint64(count), "direct room", "direct rooms") + " without another user")
+	}
 }
 
 func explainHeldAccount(ctx context.Context, c *call, roomID string) error {
@@ -211,11 +245,32 @@ func describeAccount(m *adminpb.ManagedAccount) string {
 }
 
 func releaseName(ctx context.Context, c *call) error {
+	name := strings.TrimPrefix(c.arguments[0], "#")
 	_, err := c.cluster.ReleaseName(ctx, &adminpb.ReleaseNameRequest{Name: c.arguments[0]})
-	if errors.Is(err, client.ErrNoSuchUser) {
-		// The usual advice would be to list the accounts, which shows no
-		// deleted one.
-		return errors.New("no deleted account or room holds this name; check its spelling")
+	isUnknown := errors.Is(err, client.ErrNoSuchUser) || errors.Is(err, client.ErrInvalid)
+	if isUnknown && name != c.arguments[0] { // an ID of the application can really begin with #
+		_, err = c.cluster.ReleaseName(ctx, &adminpb.ReleaseNameRequest{Name: name})
 	}
-	return c.printDone(err)
+	if !errors.Is(err, client.ErrNoSuchUser) {
+		return c.printDone(err)
+	}
+
+	isInUse, err := isNameInUse(ctx, c, name)
+	if isInUse {
+		return fmt.Errorf("an account or a public room has the name %q; only a deletion or a new name frees it", name)
+	}
+	// A release leaves no trace, so the cluster cannot tell these cases apart.
+	return c.printDone(err, fmt.Sprintf("nothing holds the name %q: it was already released, or is misspelled", name))
+}
+
+func isNameInUse(ctx context.Context, c *call, name string) (bool, error) {
+	found, err := searchAccount(ctx, c, name, false)
+	if err != nil || found.account != nil {
+		return found.account != nil, err
+	}
+
+	rooms, err := requestRooms(ctx, c, &adminpb.ListRoomsRequest{Pattern: name})
+	return slices.ContainsFunc(rooms, func(r *chatpb.Room) bool {
+		return r.Kind == chatpb.RoomKind_ROOM_KIND_PUBLIC && client.SameName(r.Name, name)
+	}), err
 }

@@ -34,7 +34,8 @@ ROOM is an ID such as r482913057716, a name such as '#lobby', or a key such as
 key=order:4711. MESSAGE is a room and a number, such as '#lobby:5'. That is also
 the name of its thread, whose first reply is '#lobby:5:1'. PATTERN is a part of
 a name or display name, in which * matches any text.
-ROLE is banned, none, reader, member, moderator or owner.
+ROLE is banned, none, reader, member, moderator or owner. For mutes, the end of
+a ban and a sender's messages, ROOM can also be everywhere.
 
 ` + connectionHelp
 
@@ -47,19 +48,25 @@ var adminCommands = []struct {
 	{"list-accounts", "[PATTERN]", "List accounts", listAccounts},
 	{"list-largest-accounts", "", "List the accounts that store the most", listLargestAccounts},
 	{"create-account", "NAME [--kind] [--password] [--operator]", "Create the account of a person or a bot", createAccount},
-	{"update-account", "NAME [--kind] [--password] [--operator] [--disabled] [--end-sessions] [--quota] [--file-quota]",
+	{"update-account", "NAME [--kind] [--password] [--operator] [--disabled] [--for] [--reason] " +
+		"[--end-sessions] [--quota] [--file-quota]",
 		"Change or disable an account, or end its sessions", updateAccount},
 	{"create-token", "NAME [--label]", "Print a new token for a bot", createToken},
 	{"delete-account", "NAME [--erase] [--yes]", "Delete an account", deleteAccount},
 	{"release-name", "NAME", "Free the former name of an account or room early", releaseName},
 }}, {"Rooms and messages", []tool{
-	{"list-rooms", "[PATTERN] [--user] [--on-hold]", "List all rooms, those of a user, or those on hold", listRooms},
+	{"list-rooms", "[PATTERN] [--user] [--on-hold] [--with-record]", "List all rooms, or some of them", listRooms},
 	{"list-members", "ROOM [--role]", "List the members of a room", listRoomMembers},
-	{"set-role", "ROOM NAME ROLE [--yes]", "Add, remove or ban a member, or change the role", setRole},
+	{"set-role", "ROOM NAME ROLE [--for] [--reason] [--yes]", "Add, remove or ban a member, or change the role", setRole},
 	{"end-ban", "ROOM NAME", "Let a banned user join a room again", endBan},
+	{"mute", "ROOM NAME [--for] [--reason]", "Let a user only read", mute},
+	{"end-mute", "ROOM NAME", "Let a muted user send again", endMute},
+	{"list-restrictions", "[ROOM] [--user]", "List the mutes and bans", listRestrictions},
 	{"delete-room", "ROOM [--yes]", "Delete a room with its messages", deleteRoom},
-	{"delete-messages", "MESSAGE... [--erase] [--yes]", "Delete messages of one room for everybody", deleteMessages},
-	{"ensure-room", "KEY [NAME]... [--display-name] [--data] [--unread]",
+	{"delete-messages", "MESSAGE... [--erase] [--sender] [--max-age] [--yes]",
+		"Delete messages, or a sender's recent ones in a ROOM", deleteMessages},
+	{"ensure-room", "KEY [NAME]... [--display-name] [--data] [--unread] " +
+		"[--rule] [--retention] [--delete-after] [--archived] [--must-exist] [--yes]",
 		"Create or update the room with a key, and add members", ensureRoom},
 	{"remove-members", "ROOM NAME... [--yes]", "Remove members of a room", removeMembers},
 	{"post", "ROOM TEXT [--sender] [--type] [--data]", "Send a message to any room", post},
@@ -112,14 +119,16 @@ func (c *call) newAdminCommand(all, connection *pflag.FlagSet) *cobra.Command {
 type adminFlags struct {
 	kind                                   chatpb.AccountKind
 	role                                   chatpb.MemberRole
-	user, label, resolution                string
+	user, label, resolution, reason        string
 	displayName, data, sender, messageType string
 	unread                                 uint64
 	limit                                  uint
-	onHold                                 bool
+	rules                                  []string
+	duration, maxAge, deleteAfter          *durationpb.Duration
+	onHold, withRecord, mustExist          bool
 	password, endSessions, erase, resolved bool
 	operator, disabled                     *bool
-	keepVersions, legalHold                *bool
+	keepVersions, legalHold, archived      *bool
 	settings                               adminpb.UpdateSettingsRequest
 }
 
@@ -138,6 +147,9 @@ func (f *adminFlags) addTo(s *pflag.FlagSet) {
 	addTime := func(p **durationpb.Duration, parse func(string) (time.Duration, error), name, usage string) {
 		s.Func(name, usage, func(text string) error {
 			d, err := parse(text)
+			if d < 0 {
+				return errors.New("want a time that is not negative")
+			}
 			*p = durationpb.New(d)
 			return err
 		})
@@ -151,16 +163,24 @@ func (f *adminFlags) addTo(s *pflag.FlagSet) {
 		f.role, err = parseRole(text, chatpb.MemberRole_MEMBER_ROLE_INVITED)
 		return err
 	})
-	s.StringVar(&f.user, "user", "", "list the rooms of the user with this `name`, also direct ones")
+	s.Func("rule", "change one `rule` of the room, such as slow_mode=30s, send=moderator or set_slow_mode=moderator; "+
+		"repeat the flag for further rules", func(text string) error {
+		f.rules = append(f.rules, text)
+		return cli.ChangeRule(&client.Rules{}, text)
+	})
+	s.StringVar(&f.user, "user", "", "list only what concerns the user with this `name`")
+	s.StringVar(&f.reason, "reason", "", "a `text` that tells the user the reason for the mute or ban")
 	s.StringVar(&f.label, "label", "", "a `text` that describes the token")
 	s.StringVar(&f.resolution, "resolution", "", "a `text` for other operators")
 	s.StringVar(&f.displayName, "display-name", "", "the `text` that members see as the name of the room")
 	s.StringVar(&f.data, "data", "", "a `text` with custom data, such as JSON")
-	s.StringVar(&f.sender, "sender", "", "the `name` of the sender; without it, the message has none")
+	s.StringVar(&f.sender, "sender", "", "the `name` of the sender; without it, a new message has none")
 	s.StringVar(&f.messageType, "type", "", "the `type` by which clients show the data, such as order")
 	s.Uint64Var(&f.unread, "unread", 0, "the `number` of messages that are unread for the added members")
 	s.UintVar(&f.limit, "limit", 100, "the `number` of messages; 0 for all")
 	s.BoolVar(&f.onHold, "on-hold", false, "list only the rooms on a legal hold")
+	s.BoolVar(&f.withRecord, "with-record", false, "list only the rooms that keep earlier versions, or still have some")
+	s.BoolVar(&f.mustExist, "must-exist", false, "fail if no room has the key, and do not create one")
 	s.BoolVar(&f.password, "password", false, "ask for a new password, or read it from the standard input")
 	s.BoolVar(&f.endSessions, "end-sessions", false,
 		"end all sessions of the account, which revokes the tokens of a bot")
@@ -170,6 +190,7 @@ func (f *adminFlags) addTo(s *pflag.FlagSet) {
 
 	addSwitch(&f.operator, "operator", "let the user manage all accounts, rooms and settings")
 	addSwitch(&f.disabled, "disabled", "reject the logins of the account, and end its sessions")
+	addSwitch(&f.archived, "archived", "archive the room for all members")
 	addSwitch(&f.keepVersions, "keep-versions", "keep what edits and deletions replace")
 	addSwitch(&f.legalHold, "legal-hold", "also stop the retention, and the deletion of the room and its authors")
 	addSwitch(&f.settings.GuestsAllowed, "guests-allowed", "let people chat as guests, without a registration")
@@ -196,6 +217,12 @@ func (f *adminFlags) addTo(s *pflag.FlagSet) {
 		"the `time` in which authors can delete their messages"+windowValues)
 	addTime(&f.settings.Retention, config.ParseRetention, "retention",
 		"the `time` after which messages are removed, such as 365d, 24h or 15min; 0 for no limit")
+	addTime(&f.duration, config.ParseDuration, "for",
+		"the `time` for which the mute or ban lasts, such as 10m, 24h or 30d (default: until it is lifted)")
+	addTime(&f.maxAge, config.ParseRetention, "max-age",
+		"with --sender, delete the messages of this `time` before now, such as 15min, 24h or 7d")
+	addTime(&f.deleteAfter, config.ParseRetention, "delete-after",
+		"the `time` without a message after which the room is deleted, such as 30d, 24h or 15min; 0 keeps the room")
 	addTime(&f.settings.BackupWindow, config.ParseRetention, "backup-window",
 		"the `time` that a restore from the continuous backup can go back, such as 7d; 0 deletes the backup")
 	addSwitch(&f.settings.LongerRetentionAllowed, "longer-retention-allowed",
@@ -212,6 +239,8 @@ var adminAdvice = map[error]string{
 	admin.ErrNoSuchReport:    "admin list-reports shows the IDs",
 	client.ErrUpgradeNeeded:  "run all nodes with the new version",
 	client.ErrUnknownOutcome: "check the result before you retry",
+
+	client.ErrChangedElsewhere: "nothing was done, so run the command again",
 }
 
 // runWithTable runs a command, aligns the columns of its output, and adds
@@ -233,6 +262,9 @@ func (t tool) runWithTable(ctx context.Context, c *call) error {
 	// change, ErrNoLeader from another node must not say that nothing was done.
 	if errors.Is(err, client.ErrUnknownOutcome) {
 		err = client.ErrUnknownOutcome
+	}
+	if isOldNode(err) {
+		return fmt.Errorf("the node is too old for this command; %s", adminAdvice[client.ErrUpgradeNeeded])
 	}
 	for cause, next := range adminAdvice {
 		if errors.Is(err, cause) {
@@ -274,6 +306,9 @@ func (c *call) confirm(step string) error {
 	return nil
 }
 
+// printDetail prints a line of a preview.
+func (c *call) printDetail(text string) { c.printRow(map[string]any{"text": text}, text) }
+
 // printDone prints the success of a call whose response is empty, or returns its
 // error. Notes name the parts of the work that were done before, or did not apply.
 func (c *call) printDone(err error, notes ...string) error {
@@ -304,6 +339,9 @@ func (c *call) noteIfNone(results int, noun string) {
 		c.note("no %s matches %q", noun, c.pattern())
 	}
 }
+
+// maxPageSize is the size of the largest page that a node returns.
+const maxPageSize = 500
 
 // listAll returns the items of all pages of a list. token points to the page
 // token in req, and items returns the items of a page.

@@ -3,6 +3,7 @@ package ctl
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -10,6 +11,7 @@ import (
 	"example.com/chat/examples/internal/config"
 	"example.com/chat/rpc/adminpb"
 	"example.com/chat/rpc/chatpb"
+	"example.com/chat/rpc/client"
 )
 
 // deletedUser replaces the name of a user whose account is deleted.
@@ -47,6 +49,10 @@ func setRole(ctx context.Context, c *call) error {
 		return config.UsageErrorf("role %q: %w", c.arguments[2], err)
 	}
 
+	if c.hasTerms() && role != roleBanned {
+		return config.UsageErrorf("--for and --reason need the role banned; admin mute silences a user for a time")
+	}
+
 	room, err := findRoom(ctx, c, c.arguments[0])
 	if err != nil {
 		return err
@@ -55,42 +61,54 @@ func setRole(ctx context.Context, c *call) error {
 	if err != nil {
 		return err
 	}
+	if old == roleOfNoAccount && role == roleNone {
+		return unknownUsersError([]string{user})
+	}
 
-	isLastMember := room.Members == 1 && old >= roleReader
-	if isLastMember && role < roleReader && endsWithLastMember(room) {
+	req := &adminpb.SetRoleRequest{RoomId: room.Id, User: user, Role: role}
+	preview, err := previewChange(ctx, c, req)
+	if errors.Is(err, client.ErrNoSuchUser) && c.hasTerms() { // Restrict can create the account
+		err = nil
+	}
+	if err != nil {
+		return err
+	}
+
+	deletesRoom := preview.GetExpected().GetConsequences().GetDeletesRoom()
+	if preview == nil {
+		deletesRoom = room.Members == 1 && old >= roleReader && role < roleReader && endsWithLastMember(room)
+	}
+	if deletesRoom {
 		step := "remove the last member of " + describeRoomAndSize(room) + ", which deletes this private room"
 		if err := c.confirm(step); err != nil {
 			return err
 		}
 	}
 
-	_, err = c.cluster.SetRole(ctx, &adminpb.SetRoleRequest{RoomId: room.Id, User: user, Role: role})
+	notes := describeSideEffects(preview)
+	if c.hasTerms() {
+		var ban *chatpb.Restriction
+		ban, err = restrict(ctx, c, room.Id, user, kindBan)
+		notes = append(notes, describeRestriction(ban))
+	} else {
+		req.Expected = c.expectation(preview)
+		_, err = c.cluster.SetRole(ctx, req)
+	}
+
 	switch {
+	case err != nil:
+	case old == roleOfNoAccount && role == roleBanned:
+		err = accountSearch{name: user}.lockoutError("banned")
+	case old == roleOfNoAccount:
+		c.noteNewAccount(user)
 	case role == roleNone && old <= roleNone:
-		return c.printDone(err, describeNonMember(user, old))
-	case role == old:
-		return c.printDone(err, user+" already had this role")
-	default:
-		return c.printDone(err)
+		notes = append(notes, describeNonMember(user, old))
+	case role == old && role == roleBanned && !c.hasTerms():
+		notes = append(notes, user+" already had this role", "the ban lasts until it is lifted")
+	case role == old && !c.hasTerms():
+		notes = append(notes, user+" already had this role")
 	}
-}
-
-func endBan(ctx context.Context, c *call) error {
-	user := c.arguments[1]
-	room, err := findRoomID(ctx, c, c.arguments[0])
-	if err != nil {
-		return err
-	}
-	old, err := findRole(ctx, c, room, user)
-	if err != nil {
-		return err
-	}
-
-	_, err = c.cluster.SetRole(ctx, &adminpb.SetRoleRequest{RoomId: room, User: user, Role: roleNone, EndBan: true})
-	if old != roleBanned {
-		return c.printDone(err, user+" was not banned")
-	}
-	return c.printDone(err)
+	return c.printDone(err, notes...)
 }
 
 // removeMembers needs a confirmation unless the room is named by its key, because
@@ -146,7 +164,8 @@ func removeMembers(ctx context.Context, c *call) error {
 	return c.printDone(err, notes...)
 }
 
-// endsWithLastMember reports whether a room is deleted with its last member.
+// endsWithLastMember reports whether a room is deleted with its last member. A
+// node has no preview for RemoveMembers, and an old one has none at all.
 func endsWithLastMember(r *chatpb.Room) bool {
 	return r.Kind == chatpb.RoomKind_ROOM_KIND_PRIVATE && r.Key == "" && !r.KeepsVersions
 }

@@ -106,6 +106,10 @@ func describeMessage(m client.Message) string {
 func isDeleted(m client.Message) bool { return !m.DeleteTime.IsZero() }
 
 func deleteMessages(ctx context.Context, c *call) error {
+	if c.set.Changed("sender") || c.maxAge != nil {
+		return deleteRecent(ctx, c)
+	}
+
 	place, seqs, err := parseMessageIDs(c.arguments)
 	if err != nil {
 		return err
@@ -180,25 +184,27 @@ func parseMessageIDs(ids []string) (place string, seqs []uint64, err error) {
 
 // previewMessages shows the messages that a deletion names, and their room.
 func previewMessages(ctx context.Context, c *call, messages []client.Message) error {
-	room, err := requestRoom(ctx, c, messages[0].RoomID, "") // nil for a thread
+	room, err := requestParent(ctx, c, messages[0].RoomID)
 	if err != nil {
 		return err
 	}
 
-	show := func(text string) { c.printRow(map[string]any{"text": text}, text) }
 	if room != nil {
-		show("in " + describeRoomAndSize(room) + ":")
+		c.printDetail("in " + describeRoomAndSize(room) + ":")
 	}
 	for _, m := range messages {
-		show(fmt.Sprintf("  %s:%d %s: %s", m.RoomID, m.Seq, describeSender(m), describeMessage(m)))
+		c.printDetail(fmt.Sprintf("  %s:%d %s: %s", m.RoomID, m.Seq, describeSender(m), describeMessage(m)))
 	}
 
 	isOfDeletedUser := func(m client.Message) bool { return m.Sender == "" && !m.System }
 	if room.GetLegalHold() && c.erase && slices.ContainsFunc(messages, isOfDeletedUser) {
 		return fmt.Errorf("%w: the room is on hold; omit --erase, or end the hold", client.ErrLegalHold)
 	}
-	if room.GetKeepsVersions() {
-		show("the room keeps the text and the files of a deleted message in its record")
+	switch {
+	case room.GetLegalHold():
+		c.printDetail("the room is on a legal hold, and keeps the text and the files of a deleted message in its record")
+	case room.GetKeepsVersions():
+		c.printDetail("the room keeps the text and the files of a deleted message in its record")
 	}
 	return nil
 }

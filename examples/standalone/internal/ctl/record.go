@@ -9,6 +9,7 @@ import (
 
 	"example.com/chat/examples/internal/config"
 	"example.com/chat/rpc/adminpb"
+	"example.com/chat/rpc/chatpb"
 )
 
 func setRecordKeeping(ctx context.Context, c *call) error {
@@ -22,9 +23,14 @@ func setRecordKeeping(ctx context.Context, c *call) error {
 	}
 
 	req := &adminpb.SetRecordKeepingRequest{RoomId: old.Id, KeepVersions: c.keepVersions, LegalHold: c.legalHold}
+	preview, err := previewChange(ctx, c, req)
+	if err != nil {
+		return err
+	}
+
 	switch endsHold := c.legalHold != nil && !*c.legalHold; {
 	case endsHold && old.LegalHold:
-		if err := c.confirm("end the legal hold of " + describeRoomAndSize(old) + ", and remove its expired messages"); err != nil {
+		if err := c.confirm("end the legal hold of " + describeRoomAndSize(old) + describeEndOfHold(old, preview)); err != nil {
 			return err
 		}
 	case endsHold && !c.yes:
@@ -43,6 +49,21 @@ func setRecordKeeping(ctx context.Context, c *call) error {
 	c.printRow(nil, "ID", "KEEPS VERSIONS", "LEGAL HOLD")
 	c.printRow(r, r.Id, fmt.Sprint(r.KeepsVersions), fmt.Sprint(r.LegalHold))
 	return nil
+}
+
+// describeEndOfHold returns the end of a sentence about what the hold has kept.
+func describeEndOfHold(room *chatpb.Room, preview *adminpb.PreviewChangeResponse) (text string) {
+	switch retention := preview.GetExpected().GetConsequences().GetRetention(); {
+	case preview == nil:
+		text = ", and remove its expired messages"
+	case retention != nil:
+		text = ", and remove its messages older than " + formatTimeLimit(retention) + " with their versions"
+	}
+
+	if room.DeleteAfter != nil {
+		text += ", and delete the room once it has had no message for " + formatTimeLimit(room.DeleteAfter)
+	}
+	return text
 }
 
 func readVersions(ctx context.Context, c *call) error {

@@ -18,8 +18,12 @@ func listReports(ctx context.Context, c *call) error {
 	reports, err := listAll(ctx, c.cluster.ListReports, req, &req.PageToken, (*adminpb.ListReportsResponse).GetReports)
 	for _, m := range reports {
 		r := m.Report
+		place := describeRoom(m.Room)
+		if m.Room.DeleteTime != nil {
+			place += " (deleted)"
+		}
 		c.printRow(m, fmt.Sprintf("report %s, %s, by %s in %s: %s",
-			r.Id, formatTimestamp(m.CreateTime), cmp.Or(r.Reporter, deletedUser), describeRoom(m.Room), r.Reason))
+			r.Id, formatTimestamp(m.CreateTime), cmp.Or(r.Reporter, deletedUser), place, describeContent(r.Reason, nil)))
 
 		messages := append(r.Context, r.Message)
 		slices.SortFunc(messages, func(x, y *chatpb.Message) int { return cmp.Compare(x.GetSeq(), y.GetSeq()) })
@@ -31,7 +35,12 @@ func listReports(ctx context.Context, c *call) error {
 			c.printRow(nil, mark+describeReportedMessage(message))
 		}
 
-		if len(storedFiles(attachmentsOf(r.Message))) > 0 {
+		for _, v := range r.Versions {
+			c.printRow(nil, fmt.Sprintf("  earlier version of %s: %s",
+				formatTimestamp(v.CreateTime), describeContent(v.Text, attachmentsOf(v))))
+		}
+
+		if len(storedFiles(evidenceOf(r))) > 0 {
 			c.printRow(nil, "  admin download-report "+r.Id+" saves the files")
 		}
 		if m.MessageDeleted {
@@ -61,6 +70,15 @@ func attachmentsOf(m *chatpb.Message) (attachments []client.Attachment) {
 	return attachments
 }
 
+// evidenceOf returns the attachments of a reported message and of its versions.
+func evidenceOf(r *chatpb.Report) []client.Attachment {
+	attachments := attachmentsOf(r.Message)
+	for _, v := range r.Versions {
+		attachments = append(attachments, attachmentsOf(v)...)
+	}
+	return attachments
+}
+
 // downloadReport saves the files of a reported message. The messages around it
 // have no attachments.
 func downloadReport(ctx context.Context, c *call) error {
@@ -74,7 +92,7 @@ func downloadReport(ctx context.Context, c *call) error {
 	case report == nil:
 		return admin.ErrNoSuchReport
 	}
-	return saveFiles(ctx, c, "the report", attachmentsOf(report.Message))
+	return saveFiles(ctx, c, "the report", evidenceOf(report))
 }
 
 // findReport searches either the open or the resolved reports. It returns nil if

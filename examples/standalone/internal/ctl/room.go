@@ -3,35 +3,69 @@ package ctl
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
-	"example.com/chat/rpc/admin"
+	"google.golang.org/protobuf/types/known/durationpb"
+
 	"example.com/chat/rpc/adminpb"
 	"example.com/chat/rpc/chatpb"
 	"example.com/chat/rpc/client"
 )
 
 func listRooms(ctx context.Context, c *call) error {
-	req := &adminpb.ListRoomsRequest{Pattern: strings.TrimPrefix(c.pattern(), "#"), User: c.user, LegalHold: c.onHold}
+	pattern := strings.TrimPrefix(strings.TrimPrefix(c.pattern(), "#"), keyMark)
+	req := &adminpb.ListRoomsRequest{Pattern: pattern, User: c.user, LegalHold: c.onHold}
 	rooms, err := requestRooms(ctx, c, req)
 	if err != nil {
 		return err
 	}
-	// A node of an earlier version ignores the filter.
-	rooms = slices.DeleteFunc(rooms, func(r *chatpb.Room) bool { return c.onHold && !r.LegalHold })
+	// A node of an earlier version ignores the filter for holds.
+	rooms = slices.DeleteFunc(rooms, func(r *chatpb.Room) bool {
+		return (c.onHold && !r.LegalHold) || (c.withRecord && !hasRecord(r))
+	})
 
 	c.noteIfNone(len(rooms), "room")
 	c.printRow(nil, "ID", "KIND", "MEMBERS", "MESSAGES", "ROLE", "NAME")
 	for _, r := range rooms {
 		name := describeRoom(r)
-		if r.LegalHold {
-			name += " (legal hold)"
+		if details := append(describeRecord(r), describeTimes(client.RoomFromProto(r))...); len(details) > 0 {
+			name += " (" + strings.Join(details, ", ") + ")"
 		}
 		c.printRow(r, r.Id, formatEnum(r.Kind), fmt.Sprint(r.Members), fmt.Sprint(r.LastSeq), formatEnum(r.Role), name)
 	}
 	return nil
+}
+
+func hasRecord(r *chatpb.Room) bool { return r.KeepsVersions || r.HasVersions }
+
+func describeRecord(r *chatpb.Room) []string {
+	switch {
+	case r.LegalHold:
+		return []string{"legal hold"}
+	case r.KeepsVersions:
+		return []string{"keeps versions"}
+	case r.HasVersions:
+		return []string{"still has versions"}
+	default:
+		return nil
+	}
+}
+
+// describeTimes describes the slow mode, the retention and the lifetime of a room.
+func describeTimes(r client.Room) (details []string) {
+	add := func(format string, d time.Duration) {
+		if d > 0 {
+			details = append(details, fmt.Sprintf(format, formatTimeLimit(durationpb.New(d))))
+		}
+	}
+	add("slow mode %s", r.Rules.SlowMode)
+	add("retention %s", r.Rules.Retention)
+	add("deleted %s after its last message", r.DeleteAfter)
+	return details
 }
 
 func describeRoom(r *chatpb.Room) string {
@@ -40,6 +74,9 @@ func describeRoom(r *chatpb.Room) string {
 	}
 	if r.Key != "" {
 		return keyMark + r.Key
+	}
+	if r.Name == "" { // a deleted room
+		return r.Id
 	}
 	return "#" + r.Name
 }
@@ -55,61 +92,42 @@ func describeRoomAndSize(r *chatpb.Room) string {
 		name, r.Id, formatCount(r.Members, "member", "members"), formatCount(messages, "message", "messages"))
 }
 
-func ensureRoom(ctx context.Context, c *call) error {
-	users := c.arguments[1:]
-	newUsers, err := findUsersWithoutAccount(ctx, c, users...)
-	if err != nil {
-		return err
-	}
-
-	r, err := c.cluster.EnsureRoom(ctx, admin.Room{
-		Key:         c.arguments[0],
-		Members:     users,
-		DisplayName: c.displayName,
-		Data:        c.data,
-		Unread:      c.unread,
-	})
-	if err != nil {
-		return err
-	}
-
-	c.printRow(nil, "ID", "MEMBERS", "KEY", "DISPLAY NAME")
-	c.printRow(map[string]any{"id": r.ID, "members": r.Members, "key": r.Key, "display_name": r.DisplayName},
-		r.ID, fmt.Sprint(r.Members), r.Key, r.DisplayName)
-
-	// The call skips banned and deleted users.
-	var deleted []string
-	for _, user := range users {
-		switch role, err := findRole(ctx, c, r.ID, user); {
-		case err != nil:
-			return err
-		case role == roleOfNoAccount:
-			deleted = append(deleted, user)
-		case role == roleBanned:
-			c.note("%s is banned, and was not added; admin end-ban ends the ban", user)
-		case slices.Contains(newUsers, user):
-			c.noteNewAccount(user)
-		}
-	}
-	if len(deleted) > 0 {
-		return fmt.Errorf("deleted users were not added: %w", unknownUsersError(deleted))
-	}
-	return nil
-}
-
 func deleteRoom(ctx context.Context, c *call) error {
 	room, err := findRoom(ctx, c, c.arguments[0])
+	if errors.Is(err, client.ErrNoSuchRoom) {
+		return explainMissingRoom(c, err)
+	}
 	if err != nil {
 		return err
 	}
-	if room.LegalHold {
+
+	req := &adminpb.DeleteRoomRequest{RoomId: room.Id}
+	preview, err := previewChange(ctx, c, req)
+	if errors.Is(err, client.ErrLegalHold) || (preview == nil && room.LegalHold) {
 		return fmt.Errorf("%w: the room %s is on hold; admin set-record-keeping --legal-hold=false ends the hold",
 			client.ErrLegalHold, describeRoomAndSize(room))
 	}
-
-	if err := c.confirm("delete the room " + describeRoomAndSize(room) + " with its messages and threads"); err != nil {
+	if err != nil {
 		return err
 	}
-	_, err = c.cluster.DeleteRoom(ctx, &adminpb.DeleteRoomRequest{RoomId: room.Id})
+
+	step := "delete the room " + describeRoomAndSize(room) + " with its messages and threads"
+	if hasRecord(room) {
+		step += ", and its record of earlier versions"
+	}
+	if err := c.confirm(step); err != nil {
+		return err
+	}
+	_, err = c.cluster.DeleteRoom(ctx, req)
 	return c.printDone(err)
+}
+
+// explainMissingRoom lets a repeated deletion succeed. The cluster forgets the key
+// of a deleted room, so the output must do for a misspelled key, too.
+func explainMissingRoom(c *call, notFound error) error {
+	argument := c.arguments[0]
+	if c.yes && strings.HasPrefix(argument, keyMark) {
+		return c.printDone(nil, "there is no room "+argument+": it was already deleted, or its key is misspelled")
+	}
+	return notFound
 }

@@ -59,6 +59,22 @@ func (s accountSearch) suggestion() string {
 	return fmt.Sprintf(" (did you mean %q?)", s.similar)
 }
 
+// lockoutError is the error after a mute or a ban has created an account. As for
+// a deletion, the restriction stays, because the ID may be right.
+func (s accountSearch) lockoutError(adjective string) error {
+	return fmt.Errorf("%q had no account, so it has got a %s one; if the ID is wrong, repeat the command with the right one%s",
+		s.name, adjective, s.suggestion())
+}
+
+// checkAccount returns an error if a user has no account.
+func checkAccount(ctx context.Context, c *call, name string) error {
+	found, err := searchAccount(ctx, c, name, false)
+	if err == nil && found.account == nil {
+		err = fmt.Errorf("%w: %q%s", client.ErrNoSuchUser, name, found.suggestion())
+	}
+	return err
+}
+
 // findUsersWithoutAccount returns those users who have no account. If the
 // application has its own users, a call that names such a user creates one.
 func findUsersWithoutAccount(ctx context.Context, c *call, users ...string) (unknown []string, err error) {
@@ -113,7 +129,18 @@ func requestRoom(ctx context.Context, c *call, id, user string) (*chatpb.Room, e
 	return resp.Rooms[0], nil
 }
 
+// requestParent returns the room with an ID, or the room of the thread with this
+// ID. An old node finds no room for a thread.
+func requestParent(ctx context.Context, c *call, id string) (*chatpb.Room, error) {
+	resp, err := c.cluster.ListRooms(ctx, &adminpb.ListRoomsRequest{Pattern: id, PageSize: 1})
+	if err != nil || len(resp.Rooms) == 0 {
+		return nil, err
+	}
+	return resp.Rooms[0], nil
+}
+
 func requestRooms(ctx context.Context, c *call, req *adminpb.ListRoomsRequest) ([]*chatpb.Room, error) {
+	req.PageSize = maxPageSize
 	return listAll(ctx, c.cluster.ListRooms, req, &req.PageToken, (*adminpb.ListRoomsResponse).GetRooms)
 }
 
