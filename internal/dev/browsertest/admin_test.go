@@ -135,11 +135,11 @@ func (a adminTest) testMembers() {
 	a.page.submit("Add member", "user", "carl")
 	a.act("carl", "Change role", "role", "6")
 	a.page.sees(".list li", "carlModerator")
-	a.act("carl", "Ban from room")
+	a.act("carl", "Ban")
 	a.page.setValue(".filter", "1")
-	a.page.sees(".list li", "carlBanned")
+	a.page.sees(".list li", "carlbanned")
 	a.act("carl", "Unban")
-	a.page.misses(".list li", "carlBanned")
+	a.page.misses(".list li", "carlbanned")
 
 	// The history of the page has the section and its selection.
 	a.page.run(`history.back()`)

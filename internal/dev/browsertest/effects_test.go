@@ -70,12 +70,12 @@ func TestEffects_StaleForms(t *testing.T) {
 	assert.True(t, must.Get(s.node.Admin().GetSettings(ctx, &adminpb.GetSettingsRequest{})).Settings.RegistrationClosed)
 }
 
-// TestEffects_Losses: the dialogs of both pages say what will really be lost.
+// TestEffects_Losses: the dialogs say what will really be lost.
 func TestEffects_Losses(t *testing.T) {
 	pages.enter(t)
 	ctx := t.Context()
 	s := startSite(t)
-	olga, ann, ben := s.newOperator(), s.newUser("ann"), s.newUser("ben")
+	ann, ben := s.newUser("ann"), s.newUser("ben")
 	must.Get(s.node.Admin().UpdateSettings(ctx, &adminpb.UpdateSettingsRequest{Retention: durationpb.New(48 * time.Hour)}))
 	room := testRoom{site: s, Room: must.Get(ann.CreatePrivateRoom(ctx, "secret", ben.name))}
 	must.Get(ben.AcceptInvitation(ctx, room.ID))
@@ -98,25 +98,4 @@ func TestEffects_Losses(t *testing.T) {
 	page.click("dialog button", "Leave")
 	page.sees("dialog", "You are the last member, so the room will be deleted")
 	page.screenshot("effects-leave")
-
-	admin := olga.openPage("admin/#accounts")
-	admin.choose("[title='Actions for "+ann.name+"']", "Delete account")
-	admin.sees("dialog", "is the last member of")
-	admin.screenshot("effects-delete-account")
-	admin.click("dialog button", "Cancel")
-
-	admin.click("nav button", "Rooms")
-	admin.click(".list button", "1 member")
-	admin.choose("[title='Actions for "+ann.name+"']", "Remove from room")
-	admin.sees("dialog", "the room will be deleted with all messages")
-	admin.click("dialog button", "Cancel")
-	admin.click("button", "Add member")
-	admin.submit("Add member", "user", ben.name)
-	admin.sees("dialog", "lifts the ban")
-	admin.click("dialog button", "Cancel")
-
-	must.Do(ann.DeleteRoom(ctx, room.ID))
-	admin.click("nav button", "Reports")
-	admin.click(".report button", "Resolve")
-	admin.sees("dialog", "erases its copies")
 }

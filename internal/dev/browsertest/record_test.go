@@ -96,8 +96,7 @@ func (a adminTest) testLegalHold() {
 	toggleHold()
 	a.page.sees(".list .tag", "legal hold")
 	a.page.choose("[title='Actions for lobby']", "Delete room")
-	a.page.click("dialog .danger", "")
-	a.page.sees("dialog .error", "legal hold")
+	a.page.sees("dialog", "first end the hold")
 	a.page.press("Escape")
 
 	toggleHold()

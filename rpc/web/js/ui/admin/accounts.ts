@@ -1,18 +1,22 @@
-import { AccountKind, reason } from "chat-client";
+import { AccountKind, reason, RestrictionKind } from "chat-client";
 import type { AdminClient, ManagedAccount } from "chat-client/admin";
 import { html } from "lit";
 import { toPattern } from "../core/directory.ts";
 import { formatSize, t, type Strings } from "../core/locale.ts";
+import { isolate } from "../core/person.ts";
 import { session } from "../core/session.ts";
 import { ask, type Field, type Question } from "../widgets/dialog.ts";
 import { separator, type MenuItems } from "../widgets/menu.ts";
-import { describeDeletion } from "./effects.ts";
 import { checkLimit, limitFields, readLimit, size, type Limit } from "./limits.ts";
 import { PagedList } from "./loader.ts";
+import { findRoom, formatSample, roomName } from "./names.ts";
 import { button, formatTimestamp, heading, menuButton, row, searchField, selectField, tag, when } from "./parts.ts";
+import { plannedItem, Refusal, type Plan } from "./plan.ts";
+import { describeEnd, describeLogout, liftItem, restrictItem, warnOfOwnAccount } from "./restrict.ts";
 import { afterDialog, askToChange, changeItem, type Change, type Section, type View } from "./section.ts";
 
 const { PERSON, GUEST, BOT } = AccountKind;
+const { MUTE, BAN } = RestrictionKind;
 const nameField = (): Field => ({ name: "name", label: t("loginName"), required: true });
 const passwordField = { name: "password", type: "password", autocomplete: "new-password" };
 
@@ -40,6 +44,7 @@ export const accountsSection: Section = (view, { pattern: initial = "" }) => {
   return () => [
     heading(
       t("adminAccounts"),
+      button(t("adminRestrictions"), () => view.open("accounts", { restrictions: true })),
       button(`${t("adminRelease")}…`, () => releaseName(view)),
       button(`${t("adminCreateBot")}…`, () => createBot(view)),
       button(`${t("createAccount")}…`, () => createPerson(view), "primary"),
@@ -51,16 +56,18 @@ export const accountsSection: Section = (view, { pattern: initial = "" }) => {
 };
 
 function renderAccount(view: View, managed: ManagedAccount, reload: () => void) {
-  const { name, displayName, kind, operator, createTime, loginTime } = managed.account!;
+  const { name, displayName, kind, operator, createTime, loginTime, restriction } = managed.account!;
   const tags = [
     when(name === session.user, tag(t("adminYou"))),
     when(operator, tag(t("adminOperator"))),
     when(kind === GUEST, tag(t("guest"))),
     when(kind === BOT, tag(t("bot"))),
     when(managed.disabled, tag(t("adminDisabled"), "bad")),
+    when(restriction?.kind === MUTE, tag(t("adminMuted"), "warn")),
   ];
   const details = [
     displayName,
+    restriction && describeEnd(restriction),
     t("adminCreated", { time: formatTimestamp(createTime) }),
     loginTime && t("adminLoggedIn", { time: formatTimestamp(loginTime) }),
     t("adminDataUsage", { size: formatUsage(managed.storedBytes, managed.quotaBytes) }),
@@ -79,22 +86,21 @@ function formatUsage(bytes: bigint, quota?: bigint): string {
 
 function accountItems(view: View, managed: ManagedAccount, reload: () => void): MenuItems {
   const { account, disabled } = managed;
-  const { name: user, kind, operator } = account!;
-  const warn = (text: string) => (user === session.user ? `${text} ${t("adminOwnAccount")}` : text);
+  const { name: user, kind, operator, restriction } = account!;
+  const warn = (text: string) => [text, warnOfOwnAccount(user)].filter(Boolean).join(" ");
   const update = (key: keyof Strings, text: string, change: object, more?: Partial<Question>) =>
     changeItem(view, user, { ...more, action: t(key), text: warn(text) }, (values, admin) =>
       admin.updateAccount({ user, ...change, ...values }).then(reload),
     );
 
-  let ends = t("adminEndsPerson");
-  if (kind === BOT) ends = t("adminEndsBot");
-  if (kind === GUEST) ends = t("adminEndsGuest");
+  const ends = describeLogout(kind);
   const password = { ...passwordField, label: t("newPassword"), required: true, hint: t("passwordHint") };
   const erase = { name: "erase", type: "checkbox", label: t("adminErase"), hint: t("adminEraseHint") };
   const danger = true;
 
   return [
     { label: t("adminShowRooms"), run: () => view.open("rooms", { user }) },
+    { label: t("adminShowRestrictions"), run: () => view.open("accounts", { restrictions: true, user }) },
     kind === BOT && !disabled && { label: `${t("adminCreateToken")}…`, run: () => createToken(view, user) },
     quotaItem(view, managed, "quotaBytes", reload),
     quotaItem(view, managed, "fileQuotaBytes", reload),
@@ -104,17 +110,47 @@ function accountItems(view: View, managed: ManagedAccount, reload: () => void): 
       : kind !== GUEST && update("adminMakeOperator", t("adminMakeOperatorText"), { operator: true }),
     separator,
     update("adminEndSessions", ends, { endSessions: true }, { danger }),
+    restriction?.kind === MUTE && liftItem(view, restriction, reload),
+    restrictItem(view, { user, kind: MUTE }, reload),
     disabled
-      ? update("adminEnable", t("adminEnableText"), { disabled: false })
-      : update("adminDisable", `${t("adminDisableText")} ${ends}`, { disabled: true }, { danger }),
-    changeItem(
-      view,
-      user,
-      { action: t("deleteAccount"), fields: [erase], danger },
-      ({ erase }, admin) => admin.deleteAccount({ user, erase }).then(reload),
-      async () => [warn(t("adminDeleteAccountText")), ...(await describeDeletion(view, user))],
-    ),
+      ? liftItem(view, { ...restriction, user, kind: BAN, roomId: "" }, reload)
+      : restrictItem(view, { user, kind: BAN }, reload),
+    plannedItem(view, user, {
+      action: t("deleteAccount"),
+      fields: [erase],
+      danger,
+      dependsOn: ["erase"],
+      plan: ({ erase }) => planDeletion(view, user, !!erase),
+      reload,
+    }),
   ];
+}
+
+async function planDeletion(view: View, user: string, erase: boolean): Promise<Plan> {
+  const request = { pattern: user, pageSize: 1, previewDeletion: true };
+  const { accounts, deletionPreview: preview } = await view.admin.listAccounts(request);
+  const canErase = erase && preview?.erasable;
+  if (accounts[0]?.account?.name !== user && !canErase) throw new Refusal(t("adminAccountIsGone"));
+
+  const heldId = erase ? preview?.erasureHeldRoomId : preview?.heldRoomId;
+  if (heldId) {
+    const held = await findRoom(view, heldId);
+    throw new Refusal(t("adminHeldAccount", { room: isolate(held ? roomName(held) : heldId) }));
+  }
+
+  const { ownedRooms: owned, abandonedRooms: abandoned, deletedDirectRooms: count } = preview ?? {};
+  return {
+    text: [
+      t("adminDeleteAccountText"),
+      warnOfOwnAccount(user),
+      !preview && t("adminDeleteAccountRooms"),
+      !!owned?.count && t("adminOwnedRooms", { rooms: formatSample(owned) }),
+      !!abandoned?.count && t("adminLastMemberOf", { rooms: formatSample(abandoned) }),
+      !!count && t("adminLastDirect", { count }),
+    ],
+    isUnchecked: true,
+    run: (_, admin) => admin.deleteAccount({ user, erase }),
+  };
 }
 
 const defaultQuota = -1; // as in UpdateAccountRequest

@@ -10,6 +10,9 @@ type CallOptions = { signal: AbortSignal };
 
 const pageSize = 50;
 
+/** The largest page that a node returns. */
+export const maxPageSize = 500;
+
 /** Loader reads a value, and draws it or the reason why the read has failed. */
 export class Loader<T> {
   #view: View;
@@ -86,6 +89,16 @@ export class Loader<T> {
 
 /** ReadPage returns the items of a page, and the token of the next page. */
 type ReadPage<T> = (page: { pageSize: number; pageToken: string }, o: CallOptions) => Promise<[T[], string]>;
+
+/** readAll yields the items of all pages of a list. */
+export async function* readAll<T>(read: (page: { pageSize: number; pageToken: string }) => Promise<[T[], string]>) {
+  let pageToken = "";
+  do {
+    const [items, next] = await read({ pageSize: maxPageSize, pageToken });
+    yield* items;
+    pageToken = next;
+  } while (pageToken);
+}
 
 /** PagedList shows one page of a list, and buttons for its neighbors. */
 export class PagedList<T> {

@@ -1,68 +1,70 @@
-import { MemberRole, type Member } from "chat-client";
+import { MemberRole, RestrictionKind, type Member } from "chat-client";
 import { toPattern } from "../core/directory.ts";
 import { t, type Strings } from "../core/locale.ts";
-import type { Describe } from "../widgets/confirm.ts";
-import type { Field, Question } from "../widgets/dialog.ts";
+import type { Field } from "../widgets/dialog.ts";
 import type { MenuItems } from "../widgets/menu.ts";
-import { describeAddition, describeRemoval } from "./effects.ts";
+import { showProgress } from "../widgets/progress.ts";
 import { PagedList } from "./loader.ts";
 import { findAccount } from "./names.ts";
 import { button, heading, menuButton, row, selectField, tag, when } from "./parts.ts";
-import {
-  afterDialog,
-  askToChange,
-  changeItem,
-  type AdminSelection,
-  type Change,
-  type Section,
-  type View,
-} from "./section.ts";
+import { confirmChange, plannedItem, type Plan, type Values } from "./plan.ts";
+import { restrictItem } from "./restrict.ts";
+import { findMutedUsers, listRestrictions } from "./restrictions.ts";
+import { planRole, roleKeys } from "./role.ts";
+import type { AdminSelection, Section, View } from "./section.ts";
+
+type SelectedRoom = NonNullable<AdminSelection["room"]>;
 
 const { UNSPECIFIED, BANNED, NONE, INVITED, READER, MEMBER, MODERATOR, OWNER } = MemberRole;
-const roleKeys: Record<number, keyof Strings> = {
-  [BANNED]: "roleBanned",
-  [INVITED]: "roleInvited",
-  [READER]: "roleReader",
-  [MEMBER]: "roleMember",
-  [MODERATOR]: "roleModerator",
-  [OWNER]: "roleOwner",
-};
 
 export const roleTag = (role: MemberRole) =>
   when(role !== MEMBER && roleKeys[role], tag(t(roleKeys[role] ?? "roleMember"), role === BANNED ? "bad" : ""));
 
 /** A room with a key has no owner. */
-const roleField = (room: AdminSelection["room"], role: MemberRole): Field => ({
+const roleField = (room: SelectedRoom, role: MemberRole): Field => ({
   name: "role",
   type: "select",
   label: t("adminRole"),
-  hint: room!.key ? "" : t("adminRoleHint"),
-  options: [READER, MEMBER, MODERATOR, ...(room!.key ? [] : [OWNER])].map((r) => [String(r), t(roleKeys[r])]),
+  hint: room.key ? "" : t("adminRoleHint"),
+  options: [READER, MEMBER, MODERATOR, ...(room.key ? [] : [OWNER])].map((r) => [String(r), t(roleKeys[r])]),
   value: String(role),
 });
 
 export const membersSection: Section = (view, { room }) => {
   const { id: roomId, name } = room!;
   let role = UNSPECIFIED;
-  const members = new PagedList(view, (page, o) =>
-    view.admin.listMembers({ ...page, roomId, role }, o).then((r) => [r.members, r.nextPageToken]),
-  );
+  let muted = new Set<string>();
+  const members = new PagedList<Member>(view, async (page, o) => {
+    const [list, names] = await Promise.all([
+      view.admin.listMembers({ ...page, roomId, role }, o),
+      findMutedUsers(view, roomId),
+    ]);
+    muted = names;
+    return [list.members, list.nextPageToken];
+  });
+  let restrictions: ReturnType<typeof listRestrictions> | undefined; // in place of the members
   const filter = (value: string) => {
+    restrictions = Number(value) === BANNED ? listRestrictions(view, { room }) : undefined;
+    if (restrictions) return;
     role = Number(value);
     members.restart();
   };
+  const reload = () => (restrictions ?? members).reload();
 
-  const setRole: Change = ({ user, role, endBan }, admin) =>
-    admin.setRole({ roomId, user, role: Number(role), endBan }).then(members.reload);
   const renderMember = (m: Member) => {
-    const items = () => memberItems(view, room, m, setRole);
-    return row(m.name, [roleTag(m.role)], [], menuButton(m.name, items));
+    const items = () => memberItems(view, room!, m, reload);
+    return row(
+      m.name,
+      [roleTag(m.role), when(muted.has(m.name), tag(t("adminMuted"), "warn"))],
+      [],
+      menuButton(m.name, items),
+    );
   };
 
   return () => [
     heading(
       t("adminMembersOf", { name }),
-      button(`${t("adminAddMember")}…`, () => addMember(view, room, setRole), "primary"),
+      button(`${t("adminAddMember")}…`, () => showProgress(view, addMember(view, room!, reload)), "primary"),
     ),
     selectField(
       t("adminRole"),
@@ -73,45 +75,58 @@ export const membersSection: Section = (view, { room }) => {
       ],
       filter,
     ),
-    members.render(renderMember, t("adminNoMembers")),
+    restrictions?.render() ?? members.render(renderMember, t("adminNoMembers")),
   ];
 };
 
-function addMember(view: View, room: AdminSelection["room"], setRole: Change) {
+function addMember(view: View, room: SelectedRoom, reload: () => void) {
+  async function plan({ user: typed, role: chosen }: Values): Promise<Plan> {
+    const about = t("adminAddMemberText");
+    if (!typed) return { text: [about], run: () => Promise.reject(new Error(t("NO_SUCH_USER"))) };
+
+    // An ID of the application can really begin with a sign.
+    const isExact = typed === toPattern(typed) || (await findAccount(view, typed));
+    const role = Number(chosen);
+    const change = await planRole(view, { roomId: room.id, user: isExact ? typed : toPattern(typed), role });
+
+    const old = change.role ?? NONE;
+    const getsOtherRole = old >= READER && old !== role;
+    const effects = [old === BANNED && t("adminAddsBanned"), getsOtherRole && t("adminAddsMember")];
+    return { ...change, text: [about, ...effects, ...change.text] };
+  }
+
   const title = t("adminAddMember");
   const fields = [{ name: "user", label: t("loginName"), required: true }, roleField(room, MEMBER)];
-  const question = { title, text: t("adminAddMemberText"), fields, action: title };
-  const dialog = askToChange(view, question, async ({ user, role }, admin) => {
-    // An ID of the application can really begin with a sign.
-    const isExact = user === toPattern(user) || (await findAccount(view, user));
-    const values = { user: isExact ? user : toPattern(user), role };
-
-    const effects = (await describeAddition(view, room, values.user, Number(values.role))).filter(Boolean);
-    if (!effects.length) return setRole(values, admin);
-
-    const warning = { title: t("adminAddAnyway", { name: values.user }), text: effects.join(" "), action: title };
-    if (dialog.open) afterDialog(view, () => askToChange(view, warning, (_, admin) => setRole(values, admin)));
-  });
+  return confirmChange(view, { title, fields, action: title, dependsOn: ["user", "role"], plan, reload });
 }
 
 function memberItems(
   view: View,
-  room: AdminSelection["room"],
-  { name: user, role }: Member,
-  setRole: Change,
+  room: SelectedRoom,
+  { name: user, role: seen }: Member,
+  reload: () => void,
 ): MenuItems {
-  const roomId = room!.id;
-  const item = (key: keyof Strings, newRole: MemberRole, more?: Partial<Question>, describe?: Describe) => {
-    const change: Change = (values, admin) =>
-      setRole({ user, role: newRole, endBan: role === BANNED, ...values }, admin);
-    return changeItem(view, user, { ...more, action: t(key) }, change, describe);
-  };
+  const roomId = room.id;
+  const removal = (key: keyof Strings, about?: string) =>
+    plannedItem(view, user, {
+      action: t(key),
+      danger: seen !== INVITED,
+      plan: () => planRole(view, { roomId, user, role: NONE }, seen, about),
+      reload,
+    });
+  if (seen === INVITED) return [removal("membersUninvite")];
 
-  if (role === BANNED) return [item("membersUnban", NONE)];
-  if (role === INVITED) return [item("membersUninvite", NONE)];
   return [
-    role !== OWNER && item("adminChangeRole", role, { fields: [roleField(room, role)] }),
-    item("membersRemove", NONE, { danger: true }, () => describeRemoval(view, roomId, user, false)),
-    item("membersBan", BANNED, { danger: true }, () => describeRemoval(view, roomId, user, true)),
+    seen !== OWNER &&
+      plannedItem(view, user, {
+        action: t("adminChangeRole"),
+        fields: [roleField(room, seen)],
+        dependsOn: ["role"],
+        plan: ({ role }) => planRole(view, { roomId, user, role: Number(role) }, seen),
+        reload,
+      }),
+    restrictItem(view, { user, kind: RestrictionKind.MUTE, room }, reload),
+    removal("membersRemove", t("adminRemoveText")),
+    restrictItem(view, { user, kind: RestrictionKind.BAN, room, seen }, reload),
   ];
 }

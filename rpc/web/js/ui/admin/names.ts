@@ -1,5 +1,5 @@
-import type { Account } from "chat-client";
-import { t } from "../core/locale.ts";
+import type { Account, Room } from "chat-client";
+import { formatList, t } from "../core/locale.ts";
 import { displayName, isolate } from "../core/person.ts";
 import type { View } from "./section.ts";
 
@@ -7,6 +7,21 @@ import type { View } from "./section.ts";
 export async function findAccount(view: View, name: string): Promise<Account | undefined> {
   const account = (await view.admin.listAccounts({ pattern: name, pageSize: 1 })).accounts[0]?.account;
   return account?.name === name ? account : undefined;
+}
+
+/** findRoom returns the room with an ID. With a user, it has that user's role. */
+export async function findRoom(view: View, id: string, user = ""): Promise<Room | undefined> {
+  const [room] = (await view.admin.listRooms({ pattern: id, user, pageSize: 1 })).rooms;
+  return room?.id === id ? room : undefined;
+}
+
+/** roomName returns the name by which the lists show a room. */
+export const roomName = (room: Room) => room.name || room.peer || room.otherMembers.join(", ") || t("deletedAccount");
+
+/** formatSample lists the first names of a longer list, and counts the others. */
+export function formatSample({ names, count }: { names: string[]; count: number }): string {
+  const others = count - names.length;
+  return formatList([...names.map(isolate), ...(others > 0 ? [t("adminMore", { count: others })] : [])]);
 }
 
 /**

@@ -1,4 +1,4 @@
-import { isStoredFile, type Message } from "chat-client";
+import { isStoredFile, RestrictionKind, timestampDate, type Message } from "chat-client";
 import type { ManagedReport } from "chat-client/admin";
 import { html } from "lit";
 import { t } from "../core/locale.ts";
@@ -6,11 +6,12 @@ import { isolate, listNames } from "../core/person.ts";
 import { isDirect } from "../core/room.ts";
 import { attachmentName, saveFile } from "../media/file.ts";
 import { showProgress } from "../widgets/progress.ts";
-import { describeResolution, findOpenReports } from "./effects.ts";
 import { PagedList } from "./loader.ts";
 import { Names } from "./names.ts";
 import { button, formatTimestamp, heading, selectField, tag, when } from "./parts.ts";
-import { askToChange, confirmChange, type Change, type Section, type View } from "./section.ts";
+import { resolveReports, subjectOf } from "./resolve.ts";
+import { restrictItem } from "./restrict.ts";
+import { askToChange, type Section, type View } from "./section.ts";
 
 /** Context is what the parts of the section share. */
 interface Context {
@@ -33,7 +34,10 @@ export const reportsSection: Section = (view) => {
   };
 
   return () => [
-    heading(t("adminReports")),
+    heading(
+      t("adminReports"),
+      button(t("adminRestrictions"), () => view.open("accounts", { restrictions: true })),
+    ),
     selectField(
       t("adminReportState"),
       [
@@ -64,6 +68,11 @@ function renderCase(c: Context, reports: ManagedReport[]) {
   const context = [...new Map(reports.flatMap((r) => r.report!.context).map((m) => [m.seq, m])).values()];
   const around = [...context, message].sort((a, b) => Number(a.seq - b.seq));
 
+  // Each report has the versions that its reporter could have read.
+  const allVersions = reports.flatMap((r) => r.report!.versions);
+  const versions = [...new Map(allVersions.map((m) => [JSON.stringify([timeOf(m), m.text]), m])).values()];
+  versions.sort((a, b) => timeOf(a) - timeOf(b));
+
   const renderReason = ({ report }: ManagedReport) => {
     const label = reports.length > 1 ? names.format(report!.reporter) : t("adminReason");
     return when(report!.reason, html`<div>${labeled(label, report!.reason)}</div>`);
@@ -73,16 +82,36 @@ function renderCase(c: Context, reports: ManagedReport[]) {
   const findSender = button(t("adminFindSender"), () => view.open("accounts", { pattern: message.sender }));
   const findRoom = button(t("adminFindReportRoom"), () => view.open("rooms", { pattern: room!.id }));
   const remove = button(`${t("adminDeleteMessage")}…`, () => deleteMessage(view, message, reload));
-  const resolve = button(`${t("adminResolve")}…`, () => resolveReports(view, first, reload), "primary");
+  const resolve = button(
+    `${t("adminResolve")}…`,
+    () => showProgress(view, resolveReports(view, first, reload)),
+    "primary",
+  );
+  const liveRoom = room?.id && !room.deleteTime ? room : undefined;
+  const restrict = (label: string, kind: RestrictionKind) => {
+    const { run } = restrictItem(view, { user: message.sender, kind, room: liveRoom }, reload);
+    return button(`${label}…`, () => showProgress(view, run()));
+  };
+  const forSender = [
+    findSender,
+    restrict(t("adminMuteSender"), RestrictionKind.MUTE),
+    restrict(t("adminBanSender"), RestrictionKind.BAN),
+  ];
 
   return html`<li class="report" tabindex="-1">
     <div>
       <h3>${t("adminReportTitle", { name: listNames(reporters, (user) => names.format(user)), room: place })}</h3>
       <small>${formatTimestamp(first.createTime)} · ${t("adminMessageID", { id: messageID(message) })}
-        ${when(messageDeleted, tag(t("messageDeleted")))}</small>
+        ${when(messageDeleted, tag(t(room?.deleteTime ? "adminRoomDeleted" : "messageDeleted")))}</small>
     </div>
     ${reports.map(renderReason)}
     ${renderCopy(c, message, true)}
+    ${when(
+      versions.length,
+      html`<details class="versions" open>
+        <summary>${t("adminVersions", { count: versions.length })}</summary>${versions.map((m) => renderCopy(c, m, false))}
+      </details>`,
+    )}
     ${when(
       context.length,
       html`<details @toggle=${() => names.load(context.map((m) => m.sender))}>
@@ -94,7 +123,7 @@ function renderCase(c: Context, reports: ManagedReport[]) {
       [...resolutions].map(([label, note]) => html`<div>${labeled(label, note)}</div>`),
     )}
     <div class="buttons">
-      ${when(message.sender, findSender)}${when(room?.id && !room.deleteTime, findRoom)}
+      ${when(liveRoom, findRoom)}${when(message.sender, forSender)}
       ${when(!messageDeleted, remove)}${when(!resolveTime, resolve)}
     </div>
   </li>`;
@@ -123,14 +152,7 @@ function renderCopy({ view, names }: Context, m: Message, isReported: boolean) {
 
 const messageID = (m: Message) => `${m.roomId}:${m.seq}`;
 
-/**
- * subjectOf is equal for the reports about one version of a message. An edit
- * must not hide what another user has reported.
- */
-function subjectOf({ report }: ManagedReport): string {
-  const m = report!.message!;
-  return JSON.stringify([messageID(m), m.sender, m.text, m.data, m.attachments.map((a) => a.uri)]);
-}
+const timeOf = (m: Message) => (m.createTime ? timestampDate(m.createTime).getTime() : 0);
 
 const labeled = (label: string, text: string) => html`<small>${label}</small>${userText(text)}`;
 
@@ -141,23 +163,6 @@ const labeled = (label: string, text: string) => html`<small>${label}</small>${u
 function userText(text: string) {
   const reveal = (c: string) => `[U+${c.codePointAt(0)!.toString(16).toUpperCase()}]`;
   return when(text, html`<p class="text" dir="auto">${text.replace(/[\u202a-\u202e\u2066-\u2069]/g, reveal)}</p>`);
-}
-
-/** resolveReports resolves a report, and the others about its message on all pages. */
-function resolveReports(view: View, report: ManagedReport, reload: () => void) {
-  const fields = [{ name: "resolution", type: "textarea", label: t("adminResolveNote") }];
-  const question = { title: t("adminResolveTitle"), fields, action: t("adminResolve") };
-
-  let open: ManagedReport[] = [];
-  const describe = async () => {
-    open = await findOpenReports(view, (r) => subjectOf(r) === subjectOf(report));
-    return describeResolution(open);
-  };
-  const resolve: Change = async ({ resolution }, admin) => {
-    for (const { report } of open) await admin.resolveReport({ reportId: report!.id, resolution });
-    reload();
-  };
-  void showProgress(view, confirmChange(view, question, describe, resolve));
 }
 
 function deleteMessage(view: View, m: Message, reload: () => void) {

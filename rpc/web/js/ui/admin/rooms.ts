@@ -1,28 +1,40 @@
-import { RoomKind, type Room } from "chat-client";
-import { toPattern } from "../core/directory.ts";
+import { reason, RoomKind, type Room } from "chat-client";
 import { unlessGone } from "../core/errors.ts";
-import { t } from "../core/locale.ts";
+import { formatDuration, t } from "../core/locale.ts";
 import { isDirect } from "../core/room.ts";
-import { ask } from "../widgets/dialog.ts";
-import { PagedList } from "./loader.ts";
+import { deleteMessageByID } from "./messageid.ts";
+import { maxPageSize, PagedList } from "./loader.ts";
 import { roleTag } from "./members.ts";
-import { button, heading, menuButton, row, searchField, selectField, tag, when } from "./parts.ts";
-import { recordItem, recordTag } from "./record.ts";
-import { afterDialog, askToChange, changeItem, type Section, type View } from "./section.ts";
+import { roomName } from "./names.ts";
+import { button, heading, menuButton, notice, row, searchField, selectField, tag, when } from "./parts.ts";
+import { plannedItem, preview, Refusal, type Plan } from "./plan.ts";
+import { hasRecord, recordItem, recordTag } from "./record.ts";
+import type { Section, View } from "./section.ts";
 
 /** roomsSection lists all rooms, or the rooms of a user. */
 export const roomsSection: Section = (view, { user, pattern: initial = "" }) => {
   let pattern = initial;
-  let legalHold = false;
-  const rooms = new PagedList(view, (page, o) =>
-    view.admin.listRooms({ ...page, user, pattern, legalHold }, o).then((r) => [r.rooms, r.nextPageToken]),
-  );
+  let shown = ""; // the value of the filter
+  const rooms = new PagedList<Room>(view, async ({ pageSize, pageToken }, o) => {
+    // A node has no list of the rooms with a record, and an old one none of those on hold.
+    const legalHold = shown === "held";
+    const isShown = (room: Room) => !shown || (legalHold ? room.legalHold : hasRecord(room));
+    const request = { user, pattern, legalHold, pageSize: shown === "record" ? maxPageSize : pageSize };
+
+    const found: Room[] = [];
+    do {
+      const page = await view.admin.listRooms({ ...request, pageToken }, o);
+      found.push(...page.rooms.filter(isShown));
+      pageToken = page.nextPageToken;
+    } while (shown && pageToken && found.length < pageSize);
+    return [found, pageToken];
+  });
   const find = (text: string) => {
     pattern = text;
     rooms.restart();
   };
   const filter = (value: string) => {
-    legalHold = !!value;
+    shown = value;
     rooms.restart();
   };
 
@@ -37,21 +49,27 @@ export const roomsSection: Section = (view, { user, pattern: initial = "" }) => 
       [
         ["", t("adminAllRooms")],
         ["held", t("adminRoomsOnHold")],
+        ["record", t("adminRoomsWithRecord")],
       ],
       filter,
     ),
+    when(shown, notice(t("adminRecordReaders"))),
     rooms.render((room) => renderRoom(view, room, rooms.reload), t("adminNoRooms")),
   ];
 };
 
 function renderRoom(view: View, room: Room, reload: () => void) {
   const { id, kind } = room;
-  const name = room.name || room.peer || room.otherMembers.join(", ") || t("deletedAccount");
+  const name = roomName(room);
   const members = t("memberCount", { count: room.members });
-  const deletion = { action: t("deleteRoomAction"), text: t("adminDeleteRoomText", { id, members }), danger: true };
   const menu = menuButton(name, () => [
     recordItem(view, name, room, reload),
-    changeItem(view, name, deletion, (_, admin) => admin.deleteRoom({ roomId: id }).catch(unlessGone).then(reload)),
+    plannedItem(view, name, {
+      action: t("deleteRoomAction"),
+      danger: true,
+      plan: () => planDeletion(view, room),
+      reload,
+    }),
   ]);
   if (isDirect(room)) return row(name, [tag(t("adminDirect")), recordTag(room)], [id], menu);
 
@@ -63,19 +81,33 @@ function renderRoom(view: View, room: Room, reload: () => void) {
       recordTag(room),
       roleTag(room.role),
     ],
-    [id, room.displayName, room.topic],
+    [id, room.displayName, room.topic, ...describeTimes(room)],
     button(members, () => view.open("rooms", { room: { id, name, kind, key: room.key } }), "link"),
     menu,
   );
 }
 
-function deleteMessageByID(view: View) {
-  const fields = [{ name: "id", label: t("adminID"), required: true, hint: t("adminIDHint") }];
-  const question = { title: t("adminDeleteByID"), text: t("adminDeleteMessageText"), fields, danger: true };
-  askToChange(view, { ...question, action: t("adminDeleteMessage") }, async ({ id }, admin) => {
-    const [, roomId, seq] = /^(\w+):(\d{1,18})$/.exec(toPattern(id)) ?? [];
-    if (!seq) throw new Error(t("adminInvalidID"));
-    await admin.deleteMessages({ roomId, seqs: [BigInt(seq)] });
-    afterDialog(view, () => ask(view, { title: t("adminMessageIsDeleted", { id }) }));
+function describeTimes({ deleteAfter, rules }: Room) {
+  const slowMode = Number(rules?.slowMode?.seconds ?? 0);
+  return [
+    slowMode ? t("adminSlowMode", { duration: formatDuration(slowMode) }) : "",
+    deleteAfter && t("adminLifetime", { duration: formatDuration(Number(deleteAfter.seconds)) }),
+  ];
+}
+
+async function planDeletion(view: View, listed: Room): Promise<Plan> {
+  const { id: roomId, keepsVersions } = listed;
+  const found = await preview(view, { case: "deleteRoom", value: { roomId } }).catch((err) => {
+    throw reason(err) === "LEGAL_HOLD" ? new Refusal(t("adminHeldRoom")) : err;
   });
+
+  const room = found?.room ?? listed;
+  const expected = found?.expected ?? { consequences: { deletesRoom: true, deletesRecord: keepsVersions } };
+  return {
+    text: [
+      t("adminDeleteRoomText", { id: roomId, members: t("memberCount", { count: room.members }) }),
+      hasRecord(room) && t("adminDeleteRecord"),
+    ],
+    run: (_, admin) => admin.deleteRoom({ roomId, expected }).catch(unlessGone),
+  };
 }

@@ -1,7 +1,6 @@
 import type { Operation, Room } from "chat-client";
 import type { AdminClient } from "chat-client/admin";
 import { t } from "../core/locale.ts";
-import { confirmAction, type Describe } from "../widgets/confirm.ts";
 import { ask, type Question } from "../widgets/dialog.ts";
 import type { MenuItem } from "../widgets/menu.ts";
 
@@ -18,6 +17,9 @@ export interface AdminSelection {
 
   /** The room whose members are listed. */
   room?: Pick<Room, "id" | "name" | "kind" | "key">;
+
+  /** In the accounts: list the mutes and bans, of all users or of user. */
+  restrictions?: boolean;
 }
 
 /** View is the element that shows the sections. */
@@ -51,25 +53,14 @@ export function afterDialog(view: View, open: () => unknown) {
   });
 }
 
-/** confirmChange is confirmAction for a dialog that changes the cluster. */
-export const confirmChange = (view: View, question: Question, describe: Describe, change: Change) =>
-  confirmAction(view, question, describe, (values, op) => change(values, view.createAdmin(op)));
-
-/**
- * changeItem returns a menu item that asks before it changes an object. With
- * describe, the text of the question comes from the current state.
- */
+/** changeItem returns a menu item that asks before it changes an object. */
 export const changeItem = (
   view: View,
   name: string,
   question: Omit<Question, "title"> & { action: string },
   change: Change,
-  describe?: Describe,
 ): MenuItem => ({
   label: `${question.action}…`,
   danger: question.danger,
-  run() {
-    const titled = { ...question, title: t("adminActionOn", { action: question.action, name }) };
-    return describe ? confirmChange(view, titled, describe, change) : askToChange(view, titled, change);
-  },
+  run: () => askToChange(view, { ...question, title: t("adminActionOn", { action: question.action, name }) }, change),
 });

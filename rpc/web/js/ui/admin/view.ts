@@ -12,6 +12,7 @@ import { clusterSection } from "./cluster.ts";
 import { membersSection } from "./members.ts";
 import { notice } from "./parts.ts";
 import { reportsSection } from "./reports.ts";
+import { restrictionsSection } from "./restrictions.ts";
 import { roomsSection } from "./rooms.ts";
 import type { AdminSection, AdminSelection, Section, View } from "./section.ts";
 import { settingsSection } from "./settings.ts";
@@ -21,7 +22,10 @@ addEnglish(english);
 
 const sections: Record<AdminSection, [title: keyof Strings, start: Section]> = {
   reports: ["adminReports", reportsSection],
-  accounts: ["adminAccounts", accountsSection],
+  accounts: [
+    "adminAccounts",
+    (view, selection) => (selection.restrictions ? restrictionsSection : accountsSection)(view, selection),
+  ],
   rooms: ["rooms", (view, selection) => (selection.room ? membersSection : roomsSection)(view, selection)],
   settings: ["adminSettings", settingsSection],
   cluster: ["adminCluster", clusterSection],
