@@ -68,8 +68,11 @@ var textRules = map[textRule][]string{
 		"BatchGetFileURLsRequest uris",
 		"BatchGetPresencesRequest users",
 		"BlockAccountRequest user",
+		"CancelOperationRequest id",
+		"Consequences new_owner",
 		"DeleteMessagesRequest user",
 		"DownloadFileRequest uri",
+		"GetOperationRequest id",
 		"GetRoomRequest room_key",
 		"JoinRoomRequest name",
 		"ListAccountsRequest pattern",
@@ -201,7 +204,8 @@ func TestTexts_FollowRules(t *testing.T) {
 	for _, f := range findTextFields() {
 		rule := rules[f.name()]
 		isChecked := slices.Contains([]textRule{inMessage, inRoom, inOwnPlace, inReaction, inRestriction, notForPersons}, rule)
-		if !isChecked || f.method.IsStreamingClient() { // Connect shares its code with Send
+		isPreview := f.method.Name() == "PreviewChange"              // it stores nothing
+		if !isChecked || isPreview || f.method.IsStreamingClient() { // Connect shares its code with Send
 			continue
 		}
 

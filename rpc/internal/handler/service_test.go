@@ -63,7 +63,8 @@ func TestAccessOf(t *testing.T) {
 			continue
 		}
 
-		changes := m.Input().Fields().ByName("operation_id") != nil
+		// CancelOperation uses up the operation ID of an earlier call.
+		changes := m.Input().Fields().ByName("operation_id") != nil || m.Name() == "CancelOperation"
 		if isRead := accessOf(name) == accessRead; isRead == changes {
 			t.Errorf("%s has the access %d", name, accessOf(name))
 		}
