@@ -195,7 +195,7 @@ func answerFor(err error) (status int, word string) {
 	case is(client.ErrRateLimited), is(client.ErrSlowDown), mustWait:
 		return http.StatusTooManyRequests, "rate_limited"
 	case isDenied, is(client.ErrNotMember), is(client.ErrNotAccepted), is(client.ErrQuotaExceeded),
-		is(client.ErrUnauthenticated), is(client.ErrAccountDisabled):
+		is(client.ErrUnauthenticated), is(client.ErrAccountDisabled), is(client.ErrMuted):
 		return http.StatusForbidden, "action_prohibited"
 	}
 	return http.StatusServiceUnavailable, "service_unavailable"

@@ -35,6 +35,12 @@ import (
 	"example.com/chat/rpc/client"
 )
 
+// A tool that retried would post its backlog at the end of the mute.
+func TestAnswerFor_Muted(t *testing.T) {
+	code, _ := answerFor(client.ErrMuted)
+	assert.Equal(t, http.StatusForbidden, code)
+}
+
 // fixture is a hook for a room of alice and the bot. The bot is the owner, so
 // it would be allowed to mention everyone.
 type fixture struct {
