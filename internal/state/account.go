@@ -123,6 +123,9 @@ func (t *tx) updateAccount(c *UpdateAccount) *Result {
 		return notAllowed("only the application can change the data of its users; omit data")
 	}
 
+	if a.Mutes > 0 && addsToProfile(c, profile) {
+		t.noteProfileChange()
+	}
 	setIfPresent(&profile.DisplayName, c.DisplayName)
 	setIfPresent(&profile.AvatarUri, c.AvatarUri)
 	setIfPresent(&profile.Data, c.Data)

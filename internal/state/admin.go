@@ -157,7 +157,7 @@ func (t *tx) adminSetRole(c *AdminSetRole) *Result {
 		return ownerRejection
 	case isOutdatedRemoval(old, c.Role, c.EndBan):
 		return &Result{Room: c.Room}
-	case t.undoesRestrict(m, old, c.Role):
+	case t.undoesRestrict(c.Room, account, m, old, c.Role):
 		return overtaken("user")
 	case c.Role == RoleNone && !c.EndBan:
 		t.dismiss(c.Room, rec, account)

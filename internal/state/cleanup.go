@@ -77,7 +77,7 @@ func (t *tx) trimRoom(c *TrimRoom) *Result {
 	if mentions, ok := t.removeMessages(c.Room, rec, c.FirstSeq); ok {
 		if rec.Kind == Thread && rec.FirstSeq > rec.LastSeq {
 			rec.DeleteTimeMs = t.batch.meta.TimeMs
-			t.remove(threadKey(rec.Parent, rec.RootSeq, c.Room))
+			t.unlistThread(c.Room, rec)
 		}
 		t.recordRoom(c.Room, rec, t.details(c.Room))
 		effect := t.addEffect()
@@ -234,7 +234,7 @@ func (t *tx) cleanRoom(c *CleanRoom) *Result {
 		}
 	default:
 		if _, ok := t.removeMessages(c.Room, rec, rec.LastSeq+1); !ok {
-			t.listEndedRoom(c.Room, rec, t.details(c.Room))
+			t.listEndedRoom(c.Room, rec)
 			rec.Name = ""
 			t.remove(detailsKey(c.Room))
 			t.remove(deletedRoomKey(c.Room))
@@ -253,7 +253,7 @@ func (t *tx) cleanThread(thread uint64) {
 		return
 	}
 
-	t.remove(threadKey(rec.Parent, rec.RootSeq, thread))
+	t.unlistThread(thread, rec)
 	if rec.LastSeq < minRange {
 		t.removeMessages(thread, rec, rec.LastSeq+1)
 	}
@@ -264,6 +264,12 @@ func (t *tx) cleanThread(thread uint64) {
 	}
 	t.emitToSinks(Event{Kind: RoomChanged, Room: thread})
 	t.put(roomKey(thread), rec)
+}
+
+// unlistThread takes a thread that is being deleted from the list of its room.
+func (t *tx) unlistThread(thread uint64, rec *fsmpb.Room) {
+	t.remove(threadKey(rec.Parent, rec.RootSeq, thread))
+	t.noteRemnant(thread, rec, roomKey(thread))
 }
 
 // eraseMessages deletes messages that an erased account has sent or requested,

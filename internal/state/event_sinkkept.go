@@ -77,13 +77,24 @@ func (t *tx) interruptForSinks(deleted uint64) {
 		}
 
 		if m := t.message(room, seq); m != nil {
-			m.StreamState = StreamInterrupted
-			m.AppendTimeMs = 0
-			t.put(messageKey(room, seq), m)
+			t.interruptMessage(room, seq, m)
 			t.remove(k)
-			t.emitToSinks(Event{Kind: MessageSent, Room: room, Seq: seq})
 		}
 	}
+}
+
+// interruptMessage ends an open message, and tells only the sinks. The record
+// gets the position of this event, which keeps it until they have processed that.
+func (t *tx) interruptMessage(room, seq uint64, m *fsmpb.Message) {
+	entry := &fsmpb.RoomEvent{Change: &fsmpb.RoomEvent_Message{Message: seq}, TimeMs: t.batch.meta.TimeMs}
+	p := t.moveIndexEntry(roomEventKey, room, entry, cursor.At(m.ChangeIndex, m.ChangeNumber), t.nextPosition())
+	t.emitToSinks(Event{Kind: MessageSent, Room: room, Seq: seq})
+
+	m.StreamState = StreamInterrupted
+	m.AppendTimeMs = 0
+	m.ChangeIndex = p.Index
+	m.ChangeNumber = p.Number
+	t.put(messageKey(room, seq), m)
 }
 
 // maxStreamRooms limits the memory of mayHaveOpenStream.

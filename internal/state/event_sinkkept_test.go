@@ -76,6 +76,25 @@ func TestSinkEvents_OpenMessageOfDeletedRoom(t *testing.T) {
 	})
 }
 
+// The sink has passed the last append, and only the interruption is left. It
+// keeps the message, also if a new leader proposes one step too many.
+func TestSinkEvents_InterruptedMessageIsKept(t *testing.T) {
+	h := newHarness(t)
+	ada := h.addUser("ada")
+	h.addSink("s")
+	room := h.mustApply(ada, &CreateRoom{Name: "match"}).Room
+	h.mustApply(Actor{}, &PostMessage{Sender: "ada", Message: &SendMessage{Target: ToRoom(room), Text: "open", Stream: true}})
+	h.mustApply(ada, &SendMessage{Target: ToRoom(room), Text: "later"})
+	h.takeEvents("s")
+
+	h.mustApply(ada, &DeleteRoom{Room: room})
+	h.cleanDeletedRooms()
+	assert.Equal(t, []string{"open"}, describeMessages(h.takeEvents("s")))
+	h.cleanRooms()
+	assert.Zero(t, h.countRecords(keyKeptMessage))
+	h.checkUsage()
+}
+
 // A room that has lost its last member keeps its name, its messages and those of
 // its threads until the slowest sink has received them.
 func TestRoomsToClean(t *testing.T) {

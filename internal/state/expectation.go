@@ -124,7 +124,7 @@ func (t *tx) observe(d decodedCommand, rec *fsmpb.Room) *Expectation {
 // has the names for a [Preview].
 func (t *tx) findConsequences(room uint64, before *fsmpb.Room) (c *Consequences, invited []string) {
 	after := t.room(room)
-	if after.GetDeleteTimeMs() != before.DeleteTimeMs {
+	if after.GetDeleteTimeMs() != before.DeleteTimeMs || (before.LegalHold && t.isOverdue(after)) {
 		return &Consequences{DeletesRoom: true, DeletesRecord: before.KeepsVersions}, nil
 	}
 

@@ -69,6 +69,13 @@ func (t *tx) ensureRoom(c *EnsureRoom) *Result {
 		return r
 	}
 
+	// An application may repeat an unchanged call with each request, which must
+	// not keep the room alive.
+	if c.GetDeleteAfterMs() != 0 && len(t.changes) > 0 {
+		t.restartLifetime(rec)
+		t.put(roomKey(room), rec)
+	}
+
 	if r := t.orderEnsureRoom(room, c); r != nil {
 		return r
 	}

@@ -87,8 +87,10 @@ func (t *tx) setRequester(a *access, msg *fsmpb.Message) (rejection *Result) {
 // account. The room of a thread is listed too, for [View.ManagedRooms].
 func (t *tx) recordRequest(account, room uint64, rec *fsmpb.Room) {
 	t.set(requestedKey(account, room), nil)
+	t.noteRemnant(room, rec, memberKey(account, room))
 	if rec.Parent != 0 {
 		t.set(requestedKey(account, rec.Parent), nil)
+		t.noteRemnant(room, rec, memberKey(account, rec.Parent))
 	}
 }
 

@@ -632,6 +632,8 @@ func (t *tx) hideMessages(c *HideMessages) *Result {
 		rec := &fsmpb.Hidden{Room: c.Room, Seqs: hidden, TimeMs: t.batch.meta.TimeMs}
 		p := t.emit(newHiddenEvent(t.account, Position{}, rec))
 		t.put(hiddenEventKey(t.account, p), rec)
+		t.noteRemnant(c.Room, a.rec, hiddenEventKey(t.account, p))
+		t.noteRemnant(c.Room, a.rec, memberKey(t.account, c.Room))
 	}
 	return &Result{Room: c.Room}
 }

@@ -44,10 +44,13 @@ type MessageBatch struct {
 }
 
 // MessagesOf returns a sender's messages from a span of time that are not
-// deleted, in any room and its threads, newest first in each. No index has the
-// messages of a sender, so it reads up to limit messages and threads. Its
-// errors are [chaterr.ErrNoSuchRoom] and [chaterr.ErrNoSuchUser].
-func (v *View) MessagesOf(room uint64, sender string, firstMS, lastMS int64, limit int) ([]MessageBatch, error) {
+// deleted, in any room and its threads, newest first in each. It omits those
+// that a moderator, who may be [Host], cannot read. No index has the messages of
+// a sender, so it reads up to limit messages and threads. Its errors are
+// [chaterr.ErrNoSuchRoom] and [chaterr.ErrNoSuchUser].
+func (v *View) MessagesOf(
+	moderator, room uint64, sender string, firstMS, lastMS int64, limit int,
+) ([]MessageBatch, error) {
 	account := v.accountID(sender)
 	a, rejection := v.hostAccess(account, room)
 	switch {
@@ -58,10 +61,15 @@ func (v *View) MessagesOf(room uint64, sender string, firstMS, lastMS int64, lim
 	}
 
 	var batches []MessageBatch
-	search := func(id uint64, rec *fsmpb.Room, lastSeq uint64) {
+	search := func(id, lastSeq uint64) {
+		own, rejection := v.access(moderator, id)
+		if rejection != nil {
+			return
+		}
+
 		var seqs []uint64
 		var m fsmpb.Message
-		messages := v.newSeqIterator(messagePrefix(id), firstSeq(rec), lastSeq, true)
+		messages := v.newSeqIterator(messagePrefix(id), own.firstReadable(), lastSeq, true)
 		defer messages.close()
 
 		for ; messages.value != nil && limit > 0; messages.move(messages.iter.Prev) {
@@ -83,15 +91,15 @@ func (v *View) MessagesOf(room uint64, sender string, firstMS, lastMS int64, lim
 	if a.rec.Kind != DirectRoom && !a.isThread() {
 		lastSeq = a.member.SentSeq
 	}
-	search(room, a.rec, lastSeq)
+	search(room, lastSeq)
 
 	// Whoever has replied in a thread has a record there. A thread is younger
 	// than its room, and so has a higher ID.
 	v.scan(followerKey(account, room), prefixEnd(followerPrefix(account)), func(k, _ []byte) bool {
 		limit--
 		thread := parseFollowerKey(k)
-		if rec := v.room(thread); rec.GetParent() == room && rec.DeleteTimeMs == 0 {
-			search(thread, rec, rec.LastSeq)
+		if rec := v.room(thread); rec.GetParent() == room {
+			search(thread, rec.LastSeq)
 		}
 		return limit > 0
 	})

@@ -120,12 +120,18 @@ func (m *model) apply(actor Actor, operationID []byte, payload proto.Message) *R
 		return newRejection(fsmpb.Reason_REASON_MUTED)
 	}
 
+	update, _ := payload.(*UpdateAccount)
+	changesProfile := update != nil && m.addsToProfile(actor.Account, update)
+
 	r := &Result{}
 	r.Reason = m.applyPayload(actor, payload, r)
 	if r.Reason != fsmpb.Reason_REASON_UNSPECIFIED {
 		return newRejection(r.Reason)
 	}
 
+	if changesProfile {
+		m.noteProfileChange(actor.Account)
+	}
 	m.endRights()
 	m.followRestrictions(payload, r)
 	m.done[string(operationID)] = r

@@ -90,6 +90,9 @@ func (m *model) ensureRoom(p *EnsureRoom, r *Result) fsmpb.Reason {
 			role = RoleReader
 		}
 		room.setRole(account, role)
+		if p.DeleteAfterMs != nil { // the generator changes nothing else together with a lifetime
+			room.idleSinceMS = m.nowMS
+		}
 
 		read := max(0, len(room.messages)-int(p.Unread))
 		for read < len(room.messages) && room.messages[read].importKey != 0 {

@@ -24,6 +24,7 @@ type modelRestriction struct {
 	reason           string
 	rank, readerRank Role
 	moderator        uint64
+	profileChanged   bool
 }
 
 // restrict applies a Restrict with which the actor may restrict the account.
@@ -31,6 +32,7 @@ func (m *model) restrict(p *Restrict, account uint64, rank Role, r *Result) fsmp
 	id := RestrictionID{p.Room, p.Kind, account}
 	old := cmp.Or(m.restrictions[id], &modelRestriction{})
 	added := &modelRestriction{reason: p.Reason, rank: rank, readerRank: old.readerRank, moderator: m.actor}
+	added.profileChanged = old.profileChanged
 	if p.DurationMs != 0 {
 		added.endMS = m.nowMS + p.DurationMs
 	}
@@ -38,9 +40,13 @@ func (m *model) restrict(p *Restrict, account uint64, rank Role, r *Result) fsmp
 		return fsmpb.Reason_REASON_NOT_ALLOWED
 	}
 
+	room := m.rooms[p.Room]
+	if room != nil && p.Kind == Ban && !p.Lift && room.dependsOn(account) {
+		return fsmpb.Reason_REASON_NOT_ALLOWED
+	}
+
 	r.Room = p.Room
 	r.Account = account
-	room := m.rooms[p.Room]
 	if room != nil && room.members[account] == nil {
 		room.members[account] = &modelMember{role: RoleNone, hidden: map[uint64]bool{}, isOnlyAuthor: true}
 	}
@@ -64,6 +70,12 @@ func (m *model) restrict(p *Restrict, account uint64, rank Role, r *Result) fsmp
 		room.restrict(account, rank)
 	}
 	return 0
+}
+
+// dependsOn reports whether a room would lose its owner with an account, or end.
+func (r *modelRoom) dependsOn(account uint64) bool {
+	isLast := r.role(account) >= RoleReader && r.memberCount() == 1
+	return r.role(account) == RoleOwner || (isLast && r.kind == PrivateRoom && r.key == "" && !r.keepsVersions)
 }
 
 // rankOf returns the role that can lift a restriction, or 0 if it is not in
@@ -188,18 +200,20 @@ func (m *model) isMuted(account uint64, payload proto.Message) bool {
 	case *SendMessage:
 		isSeen = true
 		id = cmp.Or(id, m.roomByKey(p.GetRoomKey()), directRoom(p.GetName()))
-	case *UpdateMessage, *StopMessage, *PinMessage, *UpdateRoom, *Restrict, *CreateRoom:
+	case *UpdateMessage, *StopMessage, *PinMessage, *UpdateRoom, *DeleteRoom, *Restrict, *CreateRoom:
 		isSeen = true
 	case *AppendMessage:
 		isSeen = p.Text != "" || len(p.Choices) > 0
 	case *React:
-		isSeen = !p.Remove
+		isSeen = !p.Remove || p.Everybody
+	case *DeleteMessages:
+		isSeen = m.rooms[id].hasMessageOfOther(account, p.Seqs[0])
 	case *SetRole:
 		isSeen = m.accountIDs[p.Name] != account
 	case *OpenDirectRoom:
 		isSeen = directRoom(p.Name) == 0
-	case *UpdateAccount: // the generator repeats no text, except for an avatar
-		isSeen = p.DisplayName != nil || (p.GetAvatarUri() != "" && p.GetAvatarUri() != m.accounts[account].avatar)
+	case *UpdateAccount:
+		isSeen = m.addsToProfile(account, p)
 		for other, room := range m.rooms {
 			byOperator := m.rankOf(RestrictionID{other, Mute, account}) == roleOperator
 			if isSeen && isMutedIn(other) && (byOperator || room.role(account) >= RoleReader) {
@@ -216,6 +230,32 @@ func (m *model) isMuted(account uint64, payload proto.Message) bool {
 		return false
 	}
 	return isMutedIn(m.idOf(room.top()))
+}
+
+// addsToProfile relies on the generator, which repeats no text but an avatar.
+func (m *model) addsToProfile(account uint64, p *UpdateAccount) bool {
+	return p.DisplayName != nil || (p.GetAvatarUri() != "" && p.GetAvatarUri() != m.accounts[account].avatar)
+}
+
+func (m *model) noteProfileChange(account uint64) {
+	for id, r := range m.restrictions {
+		if id.Kind == Mute && id.Account == account {
+			r.profileChanged = true
+		}
+	}
+}
+
+// hasMessageOfOther reports whether a room, which may be nil, shows an account a
+// message that is not its own.
+func (r *modelRoom) hasMessageOfOther(account, seq uint64) bool {
+	if r == nil || r.deleted || !r.top().isVisible(account) || r.role(account) < RoleReader {
+		return false
+	}
+	if seq < r.first || seq > uint64(len(r.messages)) {
+		return false
+	}
+	msg := r.messages[seq-1]
+	return msg.sender != account && (msg.payer != account || msg.typ != "")
 }
 
 func (m *model) idOf(room *modelRoom) uint64 {
@@ -365,6 +405,14 @@ func (h *harness) checkModerationRecords() {
 			if rec.DeleteAfterMs != 0 && rec.DeleteTimeMs == 0 && !rec.LegalHold {
 				want[string(lifetimeKey(min(rec.ExpiryCheckMs, lifetimeEndMS(rec)), parseIDKey(k)))]++
 			}
+		case k[0] == keyFollowed:
+			if thread := r.readID(k); r.room(thread) == nil {
+				h.t.Errorf("account %d follows the forgotten thread %d", parseIDKey(k), thread)
+			}
+		case isInList(k, listRemnants), isInList(k, listFollowers):
+			if room, list := parseListKey(k); r.room(room) == nil {
+				h.t.Errorf("the forgotten room %d has an entry in the list %d", room, list)
+			}
 		case k[0] == keyDetails:
 			got[string(k)] = int(decodeAs[fsmpb.RoomDetails](r, k, v).Restrictions)
 		case k[0] == keyAccount:
@@ -421,12 +469,14 @@ func TestModel_Restrictions(t *testing.T) {
 				apply(actor, &SetRole{Room: room, Name: name, Role: role, EndBan: endBan})
 			case n < 46:
 				apply(actor, &JoinRoom{Room: room})
-			case n < 47:
+			case n < 48:
 				apply(actor, &LeaveRoom{Room: room})
 			case n < 50:
 				apply(actor, &UpdateAccount{DisplayName: new(fmt.Sprint(h.index)), RejectNewContacts: new(false)})
 			case n < 53:
 				apply(actor, &React{Room: room, Seq: 1, Key: "key0", Remove: n == 50})
+			case n < 55:
+				apply(actor, &DeleteMessages{Room: room, Seqs: []uint64{2 + g.Uint64N(uint64(len(m.rooms[room].messages)))}})
 			default:
 				apply(actor, &SendMessage{Target: ToRoom(room), Text: "x", ThreadRoot: g.Uint64N(2)})
 			}

@@ -267,9 +267,12 @@ func (m *model) changeRoom(account uint64, payload proto.Message, r *Result) fsm
 	switch payload.(type) {
 	case *JoinRoom:
 		isOpen := room.kind == PublicRoom && (m.accounts[account].kind != Guest || room.rules.GetGuestsAllowed())
+		mute := m.restrictions[RestrictionID{r.Room, Mute, account}]
 		switch {
 		case role == RoleBanned, role == RoleNone && !isOpen:
 			return fsmpb.Reason_REASON_NOT_ALLOWED
+		case role <= RoleInvited && mute != nil && mute.profileChanged:
+			return fsmpb.Reason_REASON_MUTED
 		case role <= RoleInvited:
 			role = RoleMember
 			isUnused := room.memberCount() == 0 && len(room.messages) == 0

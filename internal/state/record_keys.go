@@ -274,6 +274,7 @@ const (
 	listRestrictionEnds = 35 // restrictions, by their end
 	listLifetimes       = 36 // rooms with a lifetime, by their earliest possible end
 	listEndedRooms      = 37 // cleaned rooms with a lifetime, by the time of their deletion
+	listRemnants        = 38 // records that would outlast a room with a lifetime; see room_forget.go
 )
 
 func allListsPrefix(owner uint64) []byte         { return key(keyList, owner) }
@@ -321,6 +322,10 @@ func threadFollowerKey(thread, account uint64) []byte {
 }
 
 func threadFollowerPrefix(thread uint64) []byte { return key(keyList, thread, listFollowers) }
+
+func remnantKey(room uint64, remnant []byte) []byte { return append(remnantPrefix(room), remnant...) }
+func remnantPrefix(room uint64) []byte              { return key(keyList, room, listRemnants) }
+func parseRemnantKey(k []byte) (remnant []byte)     { return k[1+2*8:] }
 
 // Lists of an account.
 

@@ -126,8 +126,11 @@ func (t *tx) restrictInRoom(c *Restrict, rec *fsmpb.Room, account uint64, rank R
 	}
 	if c.Kind == Ban {
 		added.ReaderRank = cmp.Or(old.GetReaderRank(), rankOfReader(m))
-		t.ban(c.Room, rec, account, rank)
+		if r := t.ban(c.Room, rec, account, rank); r != nil {
+			return r
+		}
 	}
+	added.ProfileChanged = old.GetProfileChanged()
 	t.putRestriction(id, added)
 	t.announceRestriction(id)
 	return &Result{Room: c.Room, Account: account}
@@ -151,16 +154,26 @@ func rankOfReader(m *fsmpb.Member) Role {
 }
 
 // ban gives an account with a Member record the role RoleBanned, as setRole
-// does.
-func (t *tx) ban(room uint64, rec *fsmpb.Room, account uint64, rank Role) {
+// does. The end of a ban could bring back neither a room nor its ownership, so
+// it leaves these cases to the commands that have a preview.
+func (t *tx) ban(room uint64, rec *fsmpb.Room, account uint64, rank Role) (rejection *Result) {
+	wasOwner := rec.Owner == account
 	if m := t.member(account, room); m.Role == RoleBanned {
 		t.confirmRestriction(room, account, m, rank)
 	} else {
 		t.changeRole(room, rec, account, m, RoleBanned, rank)
 	}
-	if rank == roleOperator {
+
+	switch {
+	case rec.DeleteTimeMs != 0:
+		return notAllowed("the ban of its last member would delete this room; mute the user, or delete the room")
+	case wasOwner:
+		return notAllowed("the user would lose the ownership of this room for good; mute the user, " +
+			"or make another member the owner first")
+	case rank == roleOperator:
 		t.recordRemoval(room, account)
 	}
+	return nil
 }
 
 // restrictEverywhere is restrictInRoom for a whole account.
@@ -268,9 +281,12 @@ func (t *tx) unban(room, account uint64, readerRank Role) {
 // reasons. They call the next functions, which keep the record of a ban true.
 
 // undoesRestrict reports whether a change from one role to another is too late,
-// because a newer Restrict has decided about the ban. m may be nil.
-func (t *tx) undoesRestrict(m *fsmpb.Member, old, wanted Role) bool {
-	return (old == RoleBanned || wanted == RoleBanned) && t.isOvertaken(m.GetBanTimeMs())
+// because a newer command has decided about the ban. m may be nil.
+func (t *tx) undoesRestrict(room, account uint64, m *fsmpb.Member, old, wanted Role) bool {
+	if (old != RoleBanned && wanted != RoleBanned) || !t.isOvertaken(m.GetBanTimeMs()) {
+		return false
+	}
+	return old != wanted || t.restriction(RestrictionID{room, Ban, account}).GetEndTimeMs() != 0
 }
 
 // forgetBan removes the record of a ban whose role ends. The caller writes m.
@@ -282,21 +298,23 @@ func (t *tx) forgetBan(room, account uint64, m *fsmpb.Member) {
 	}
 }
 
-// makeBanPermanent takes the end from a ban that an actor with a rank has
-// repeated without one.
+// makeBanPermanent completes a command with which an actor with a rank has set
+// or repeated a role. If that is RoleBanned, the ban loses its end, and no older
+// command can replace it.
 func (t *tx) makeBanPermanent(room, account uint64, rank Role) {
 	id := RestrictionID{room, Ban, account}
 	rec := t.restriction(id)
-	if rec.GetEndTimeMs() == 0 || rank < rec.Rank {
+	m := t.storedMember(account, room)
+	if t.batch.meta.Level < 4 || m.GetRole() != RoleBanned || rank < rec.GetRank() {
 		return
 	}
 
-	rec.EndTimeMs = 0
-	t.putRestriction(id, rec)
-
-	m := t.storedMember(account, room)
+	if rec.GetEndTimeMs() != 0 {
+		rec.EndTimeMs = 0
+		t.putRestriction(id, rec)
+		t.recordRestriction(room, account, m)
+	}
 	m.BanTimeMs = t.newestTime(m.BanTimeMs)
-	t.recordRestriction(room, account, m)
 	t.put(memberKey(account, room), m)
 }
 

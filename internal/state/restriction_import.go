@@ -20,6 +20,8 @@ func checkImportedRestriction(c *ImportedRestriction) *Result {
 	switch rank := c.GetRank(); {
 	case len(c.GetReason()) > MaxRestrictionReason:
 		return tooLong("the reason of a restriction", MaxRestrictionReason)
+	case len(c.GetModeratorName()) > MaxAccountName:
+		return tooLong("the moderator of a restriction", MaxAccountName)
 	case c.GetEndTimeMs() < 0:
 		return invalid("the end of a restriction is before 1970; correct it")
 	case rank != 0 && (rank < RoleModerator || rank > roleOperator):
@@ -35,12 +37,18 @@ func (im *importer) restrictImported(id RestrictionID, c *ImportedRestriction) {
 		return
 	}
 
-	im.putRestriction(id, &fsmpb.Restriction{
+	rec := &fsmpb.Restriction{
 		EndTimeMs:    c.EndTimeMs,
 		Reason:       c.Reason,
 		CreateTimeMs: pastTime(c.CreateTimeMs, im.logTimeMS),
 		Rank:         cmp.Or(c.Rank, roleOperator),
-	})
+		Moderator:    im.accountID(c.ModeratorName),
+	}
+	if rec.Moderator == 0 && c.ModeratorName != "" && im.isDeletedName(c.ModeratorName) {
+		rec.Reason = "" // an erasure may have passed
+	}
+
+	im.putRestriction(id, rec)
 	im.announceRestriction(id)
 }
 
@@ -80,13 +88,24 @@ func (im *importer) banImported(account uint64, m *fsmpb.Member, c *ImportedMemb
 
 // exportedRestriction returns the record of a restriction for an export, even
 // if it has just ended. The import must then skip the ban, too.
+//
+// The reason of a moderator moves only together with the name, because a block
+// and an erasure must still find it. That of an operator stands for the
+// application.
 func (v *View) exportedRestriction(id RestrictionID) Restriction {
-	if rec := v.restriction(id); rec != nil {
-		out := v.restrictionView(id, rec)
-		out.Moderator = ""
-		return out
+	rec := v.restriction(id)
+	if rec == nil {
+		return Restriction{}
 	}
-	return Restriction{}
+
+	out := v.restrictionView(id, rec)
+	switch {
+	case rec.Rank == roleOperator:
+		out.Moderator = ""
+	case rec.Moderator != 0 && out.Moderator == "": // the account is deleted
+		out.Reason = ""
+	}
+	return out
 }
 
 // addRestrictions adds the bans of the room, from the account First on, and

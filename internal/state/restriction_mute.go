@@ -2,6 +2,7 @@ package state
 
 import (
 	"cmp"
+	"slices"
 
 	"google.golang.org/protobuf/proto"
 
@@ -25,9 +26,9 @@ const (
 // exposureOf is the one rule that says what a mute stops. room is the room or
 // thread of exposesInRoom.
 //
-// Others also notice a join, a departure, a read marker and a deletion, but
-// these belong to reading or to taking something back. An upload is private
-// until a message or an avatar uses it.
+// Others also notice a join, a departure, a read marker and the deletion of the
+// user's own message, but these belong to reading or to taking something back.
+// An upload is private until a message or an avatar uses it.
 func (t *tx) exposureOf(payload proto.Message) (e exposure, room uint64) {
 	inRoomIf := func(isSeen bool, room uint64) (exposure, uint64) {
 		if isSeen {
@@ -39,12 +40,14 @@ func (t *tx) exposureOf(payload proto.Message) (e exposure, room uint64) {
 	switch c := payload.(type) {
 	case *SendMessage:
 		return t.exposureOfTarget(c)
-	case *UpdateMessage, *StopMessage, *PinMessage, *UpdateRoom, *Restrict:
+	case *UpdateMessage, *StopMessage, *PinMessage, *UpdateRoom, *DeleteRoom, *Restrict:
 		return exposesInRoom, payload.(interface{ GetRoom() uint64 }).GetRoom()
 	case *AppendMessage: // a muted bot can still end its message
 		return inRoomIf(c.Text != "" || len(c.Choices) > 0, c.Room)
 	case *React:
-		return inRoomIf(!c.Remove, c.Room)
+		return inRoomIf(!c.Remove || c.Everybody, c.Room)
+	case *DeleteMessages:
+		return inRoomIf(t.deletesOthers(c), c.Room)
 	case *SetRole:
 		return inRoomIf(t.accountID(c.Name) != t.account, c.Room)
 	case *CreateRoom:
@@ -60,8 +63,8 @@ func (t *tx) exposureOf(payload proto.Message) (e exposure, room uint64) {
 		}
 		return exposesNothing, 0
 	case *JoinRoom, *LeaveRoom, *ArchiveRoom, *MarkRead, *UpdateNotificationSettings, *SaveMessage, *HideMessages,
-		*DeleteMessages, *DeleteRoom, *DeleteAccount, *ReportMessage, *BlockAccount, *ReserveFile, *ConfirmFile,
-		*ChangePassword, *UpdateSession, *RenewSession, *RevokeSession, *RecordRejection:
+		*DeleteAccount, *ReportMessage, *BlockAccount, *ReserveFile, *ConfirmFile, *ChangePassword,
+		*UpdateSession, *RenewSession, *RevokeSession, *RecordRejection:
 		return exposesNothing, 0
 	default:
 		return exposesUnknown, 0
@@ -77,6 +80,16 @@ func (t *tx) exposureOfTarget(c *SendMessage) (e exposure, room uint64) {
 	default:
 		return exposesInRoom, c.GetRoom()
 	}
+}
+
+// deletesOthers reports whether a command names a message that is not the
+// actor's own. One that the actor cannot read does not count, because the
+// rejection would reveal it.
+func (t *tx) deletesOthers(c *DeleteMessages) bool {
+	return len(c.Seqs) <= MaxDelete && slices.ContainsFunc(c.Seqs, func(seq uint64) bool {
+		m, rejection := t.openMessage(c.Room, seq)
+		return rejection == nil && !mayDelete(m.Message, t.account)
+	})
 }
 
 // directRoomWith returns the actor's direct room with a user, or 0.
@@ -134,6 +147,30 @@ func (t *tx) checkFrozenProfile() *Result {
 		}
 	}
 	return nil
+}
+
+// noteProfileChange marks the mutes in the rooms that the actor has left, after
+// checkFrozenProfile has let the actor add to the profile.
+func (t *tx) noteProfileChange() {
+	for _, room := range t.firstIDs(mutedPrefix(t.account), maxExaminedMutes) {
+		id := RestrictionID{room, Mute, t.account}
+		if mute := t.restriction(id); mute != nil && !mute.ProfileChanged {
+			mute.ProfileChanged = true
+			t.put(restrictionKey(id), mute)
+		}
+	}
+}
+
+// checkMutedJoin returns a rejection if the actor would bring a new profile into
+// a room in which the actor is muted. former may be nil.
+func (t *tx) checkMutedJoin(room uint64, former *fsmpb.Member) *Result {
+	id := RestrictionID{room, Mute, t.account}
+	if former.GetRestrictionIndex() == 0 || !t.restrictionInForce(id).GetProfileChanged() {
+		return nil
+	}
+
+	const detail = "you have changed your profile since you left this room; join it again when the mute has ended"
+	return t.withNotice(&Result{Reason: fsmpb.Reason_REASON_MUTED, Detail: detail}, id)
 }
 
 // checkMutedSignal is checkMute for a signal of the account with an access.

@@ -68,7 +68,7 @@ func TestMute_NobodyNotices(t *testing.T) {
 
 		for _, p := range contactAttempts(r.room, r.alice) {
 			switch p.(type) {
-			case *DeleteRoom, *LeaveRoom, *ChangePassword, *DeleteMessages: // the later attempts need these
+			case *LeaveRoom, *ChangePassword, *DeleteMessages: // the later attempts need these
 				continue
 			case *ReportMessage, *UpdateSession: // no other user sees their texts
 				r.mustApply(r.eve, p)
@@ -146,6 +146,54 @@ func TestMute(t *testing.T) {
 	assert.Equal(t, 0, r.countRecords(keyRestriction))
 	assert.Equal(t, 0, r.newView().RestrictionEndMS())
 	r.checkUsage()
+}
+
+// TestMute_Deletions: a muted owner deletes only what is the owner's own.
+func TestMute_Deletions(t *testing.T) {
+	r := newTeam(t)
+	r.mustApply(r.alice, r.text())
+	r.mustApply(r.eve, r.text())
+	r.mustApply(r.eve, &React{Room: r.room, Seq: 1, Key: "a"})
+	r.mustApply(Actor{}, &AdminRestrict{Restrict: r.restriction(Mute, "alice", 1)})
+
+	for _, p := range []proto.Message{
+		&DeleteMessages{Room: r.room, Seqs: []uint64{1, 2}}, &DeleteRoom{Room: r.room},
+		&React{Room: r.room, Seq: 1, Key: "a", Remove: true, Everybody: true},
+	} {
+		r.checkRejected(r.alice, nil, p, chaterr.ErrMuted)
+	}
+	r.mustApply(r.alice, &DeleteMessages{Room: r.room, Seqs: []uint64{1}})
+}
+
+// TestMute_Return: a departure is no way to bring a new name into the room.
+func TestMute_Return(t *testing.T) {
+	r := newTeamOf(newHarness(t), PublicRoom)
+	r.mustApply(r.alice, r.restriction(Mute, "eve", 1))
+	r.mustApply(r.eve, &LeaveRoom{Room: r.room})
+	r.mustApply(r.eve, &UpdateAccount{HidePresence: new(true)})
+	r.mustApply(r.eve, &JoinRoom{Room: r.room})
+
+	r.mustApply(r.eve, &LeaveRoom{Room: r.room})
+	r.mustApply(r.eve, &UpdateAccount{DisplayName: new("insult")})
+	r.checkRejected(r.eve, nil, &JoinRoom{Room: r.room}, chaterr.ErrMuted)
+	r.mustApply(r.alice, r.restriction(Mute, "eve", 2))
+	r.checkRejected(r.eve, nil, &JoinRoom{Room: r.room}, chaterr.ErrMuted)
+
+	r.nowMS += 2 * minuteMS
+	r.mustApply(r.eve, &JoinRoom{Room: r.room})
+}
+
+// TestMute_WaitingMessage: the time at which a message arrives decides.
+func TestMute_WaitingMessage(t *testing.T) {
+	r := newTeam(t)
+	beforeMute := r.newULID()
+	r.nowMS += minuteMS
+	r.mustApply(r.alice, r.restriction(Mute, "eve", 1))
+	duringMute := r.newULID()
+	r.checkRejected(r.eve, beforeMute, r.text(), chaterr.ErrMuted)
+
+	r.nowMS += minuteMS
+	assert.NoError(t, Err(r.apply(r.eve, duringMute, r.text())))
 }
 
 type fixedClock time.Time
@@ -226,6 +274,40 @@ func TestBan_Ends(t *testing.T) {
 	assert.Contains(t, err.Error(), "ends at 2026-01-01T00:02:00Z")
 	r.nowMS += minuteMS
 	r.mustApply(Actor{}, login)
+}
+
+// TestBan_KeepsRoom: the end of a ban could bring back neither a room nor its
+// ownership.
+func TestBan_KeepsRoom(t *testing.T) {
+	for _, minutes := range []int64{0, 10} {
+		r := newTeamOf(newHarness(t), PrivateRoom)
+		r.checkRejected(Actor{}, nil, &AdminRestrict{Restrict: r.restriction(Ban, "alice", minutes)}, chaterr.ErrNotAllowed)
+
+		r.setRole(r.alice, "eve", RoleReader) // who does not inherit the room
+		r.mustApply(r.alice, &LeaveRoom{Room: r.room})
+		r.checkRejected(Actor{}, nil, &AdminRestrict{Restrict: r.restriction(Ban, "eve", minutes)}, chaterr.ErrNotAllowed)
+	}
+}
+
+// TestRestrict_LateAfterSetRole: a late call neither lifts nor shortens a newer
+// ban by SetRole.
+func TestRestrict_LateAfterSetRole(t *testing.T) {
+	r := newTeam(t)
+	r.add("bob", RoleMember)
+	r.addUser("stranger")
+	ban := func(name string) *SetRole { return &SetRole{Room: r.room, Name: name, Role: RoleBanned} }
+	r.mustApply(r.alice, ban("bob"))
+
+	lateLift, lateBan, lateRepeat := r.newULID(), r.newULID(), r.newULID()
+	r.nowMS += minuteMS
+	r.mustApply(r.alice, ban("eve"))
+	r.mustApply(r.alice, ban("bob"))
+	r.mustApply(Actor{}, &AdminSetRole{Room: r.room, Name: "stranger", Role: RoleBanned})
+	for _, name := range []string{"eve", "bob", "stranger"} {
+		r.checkRejected(Actor{}, lateLift, &AdminRestrict{Restrict: r.lift(Ban, name)}, chaterr.ErrOperationTooOld)
+		r.checkRejected(Actor{}, lateBan, &AdminRestrict{Restrict: r.restriction(Ban, name, 10)}, chaterr.ErrOperationTooOld)
+	}
+	assert.NoError(t, Err(r.apply(r.alice, lateRepeat, ban("eve"))), "it undoes nothing")
 }
 
 func TestRestrict_LateCalls(t *testing.T) {
@@ -336,6 +418,32 @@ func TestRestrictions_ErasureAndExport(t *testing.T) {
 	r.checkUsage()
 }
 
+// TestRestrictions_MovedReason: after a move, a reason still belongs to its
+// moderator.
+func TestRestrictions_MovedReason(t *testing.T) {
+	const words = "words of the moderator"
+	source := newTeam(t)
+	source.mustApply(source.alice, &Restrict{Room: source.room, Name: "eve", Kind: Mute, Reason: words})
+	mute := source.newView().exportedRestriction(RestrictionID{source.room, Mute, source.eve.Account})
+
+	h := newHarness(t)
+	alice := h.addUser("alice")
+	imported := &ImportedRestriction{Reason: mute.Reason, Rank: mute.Rank, ModeratorName: mute.Moderator}
+	move := func(key string) {
+		users := []*ImportedUser{{Name: "eve"}}
+		h.mustApply(Actor{}, &ImportMessages{RoomKey: key, Users: users, Memberships: []*ImportedMembership{{Mute: imported}}})
+	}
+	move("before")
+	assert.True(t, h.stores(words))
+	h.checkUsage()
+
+	h.mustApply(alice, &DeleteAccount{PasswordVersion: 1, Erase: true})
+	h.mustApply(Actor{}, &CleanAccount{Account: alice.Account})
+	move("after")
+	assert.False(t, h.stores(words))
+	assert.Equal(t, 2, h.countRecords(keyRestriction))
+}
+
 // TestRestrict_BlockedModerator: a reason is no way around a block.
 func TestRestrict_BlockedModerator(t *testing.T) {
 	r := newTeam(t)
@@ -396,10 +504,26 @@ func TestMessagesOf(t *testing.T) {
 	r.nowMS += minuteMS
 	r.mustApply(r.eve, r.text())
 
-	batches := must.Get(r.newView().MessagesOf(r.room, "eve", r.nowMS-minuteMS, r.nowMS-1, 1000))
+	batches := must.Get(r.newView().MessagesOf(Host, r.room, "eve", r.nowMS-minuteMS, r.nowMS-1, 1000))
 	assert.Equal(t, MaxDelete, len(batches[0].Seqs))
 	assert.Equal(t, []MessageBatch{{r.room, []uint64{2}}, {thread, []uint64{1}}}, batches[1:])
-	assert.Equal(t, 2, len(must.Get(r.newView().MessagesOf(r.room, "eve", 0, r.nowMS, 3))[0].Seqs))
+	assert.Equal(t, 2, len(must.Get(r.newView().MessagesOf(Host, r.room, "eve", 0, r.nowMS, 3))[0].Seqs))
+}
+
+// TestMessagesOf_HiddenHistory: one message that the moderator cannot read would
+// reject its whole batch.
+func TestMessagesOf_HiddenHistory(t *testing.T) {
+	r := newTeam(t)
+	r.mustApply(r.alice, &UpdateRoom{Room: r.room, Rules: &Rules{HideHistory: true}})
+	r.mustApply(r.eve, r.text())
+	mod := r.add("mod", RoleModerator)
+	r.mustApply(r.eve, r.text())
+	r.mustApply(r.eve, &SendMessage{Target: ToRoom(r.room), ThreadRoot: 1, Text: "x"})
+	thread := r.mustApply(r.eve, &SendMessage{Target: ToRoom(r.room), ThreadRoot: 2, Text: "x"}).Room
+
+	assert.Equal(t, 3, len(must.Get(r.newView().MessagesOf(Host, r.room, "eve", 0, r.nowMS, 100))))
+	batches := must.Get(r.newView().MessagesOf(mod.Account, r.room, "eve", 0, r.nowMS, 100))
+	assert.Equal(t, []MessageBatch{{r.room, []uint64{2}}, {thread, []uint64{1}}}, batches)
 }
 
 // TestReport_Versions: a report has what its reporter could have read, until an

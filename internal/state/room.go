@@ -296,6 +296,10 @@ func (t *tx) joinRoom(c *JoinRoom) *Result {
 			MaxActiveRooms, MaxArchiveMembers)
 	}
 
+	if r := t.checkMutedJoin(c.Room, m); r != nil {
+		return r
+	}
+
 	t.addMemberAt(c.Room, rec, t.account, m, rec.LastSeq, t.mayClaim(rec))
 	return &Result{Room: c.Room}
 }

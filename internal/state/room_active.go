@@ -211,6 +211,12 @@ const fewThreads = 100
 // hasUnreadThread reports whether an account follows an unread thread of a room.
 // An archived room would take that thread out of the list and the badge.
 func (r *reader) hasUnreadThread(account, room uint64) bool {
+	return r.hasUnreadThreadWith(account, room, func(*access) bool { return true })
+}
+
+// hasUnreadThreadWith is hasUnreadThread for the threads that match. Their access
+// lacks the fields of the parent.
+func (r *reader) hasUnreadThreadWith(account, room uint64, matches func(thread *access) bool) bool {
 	if a := r.account(account); a.GetFollows()+a.GetFollowsByOthers() == 0 {
 		return false
 	}
@@ -225,7 +231,7 @@ func (r *reader) hasUnreadThread(account, room uint64) bool {
 			return false
 		}
 		m := r.follower(account, thread)
-		return !m.Left && looksUnread(rec, m)
+		return !m.Left && looksUnread(rec, m) && matches(&access{account: account, room: thread, rec: rec, member: m})
 	})
 }
 

@@ -90,12 +90,20 @@ func (t *tx) awaitsAnswer(room uint64, rec *fsmpb.Room, account uint64, m *fsmpb
 	return t.batch.meta.Level >= 4 && takesPart && t.hasUnread(&a)
 }
 
-// maxUncountedMessages is the number of messages that hasUnread examines.
+// maxUncountedMessages is the number of messages that hasUnreadMessage examines.
 const maxUncountedMessages = 10
 
 // hasUnread reports whether a room or its followed threads have something unread
-// for a member. If many of the last messages do not count, it returns true.
+// for a member.
 func (t *tx) hasUnread(a *access) bool {
+	return t.hasUnreadMessage(a) || t.hasUnreadThreadWith(a.account, a.room, func(thread *access) bool {
+		return thread.member.Settings.GetMarkedUnread() || t.hasUnreadMessage(thread)
+	})
+}
+
+// hasUnreadMessage is hasUnread for one room or thread. If many of the last
+// messages do not count, it returns true.
+func (t *tx) hasUnreadMessage(a *access) bool {
 	first := max(readSeq(a.rec, a.member)+1, a.firstReadable())
 	for seq := a.rec.LastSeq; seq >= first; seq-- {
 		m := t.message(a.room, seq)
@@ -105,7 +113,7 @@ func (t *tx) hasUnread(a *access) bool {
 			return true
 		}
 	}
-	return t.hasAddedMention(a) || t.hasUnreadThread(a.account, a.room)
+	return t.hasAddedMention(a)
 }
 
 // archiveIfRead completes archiveForAll for a member who has read the last answer.

@@ -55,6 +55,24 @@ func TestArchiveForAll_RoomOfTwo(t *testing.T) {
 	h.checkActive(buyer)
 }
 
+// TestArchiveForAll_OwnReply: a thread counts as its room does, so the member's
+// own reply after the marker is not an answer.
+func TestArchiveForAll_OwnReply(t *testing.T) {
+	h := newHarness(t)
+	buyer, seller := h.addUser("buyer"), h.addUser("seller")
+	room := h.mustApply(Actor{}, &EnsureRoom{Key: "k", Members: []string{"buyer", "seller"}}).Room
+	h.mustApply(buyer, &SendMessage{Target: ToRoom(room), Text: "question"})
+	thread := h.mustApply(seller, &SendMessage{Target: ToRoom(room), ThreadRoot: 1, Text: "answer"}).Room
+	reply := h.newCommand(buyer, nil, &SendMessage{Target: ToRoom(thread), Text: "any news?"})
+	reply.SeenSeq = new(uint64(0))
+	assert.NoError(t, Err(h.applyEntry(reply)[0]))
+
+	h.mustApply(Actor{}, &EnsureRoom{Key: "k", Archived: new(true)})
+	h.checkActive(buyer, room)
+	h.mustApply(buyer, &MarkRead{Room: thread, Seq: 1})
+	h.checkActive(buyer)
+}
+
 // TestClosing_KeepsAcquaintances: those who have seen each other still do after the
 // rules have closed their room. Later members see neither them nor each other.
 func TestClosing_KeepsAcquaintances(t *testing.T) {

@@ -1,9 +1,6 @@
 package state
 
-import (
-	"example.com/chat/internal/base/cursor"
-	"example.com/chat/internal/state/fsmpb"
-)
+import "example.com/chat/internal/state/fsmpb"
 
 // A room with a lifetime is deleted when it has been idle for that time. A
 // message must not write an index, so the room's entry in listLifetimes only
@@ -40,6 +37,11 @@ func (t *tx) noteReply(thread *access) {
 
 func lifetimeEndMS(rec *fsmpb.Room) int64 {
 	return max(rec.IdleSinceMs, rec.MessageTimeMs) + rec.DeleteAfterMs
+}
+
+// isOverdue reports whether the next ExpireRooms deletes a room, which may be nil.
+func (t *tx) isOverdue(rec *fsmpb.Room) bool {
+	return rec.GetExpiryCheckMs() != 0 && lifetimeEndMS(rec) <= t.batch.meta.TimeMs
 }
 
 // listLifetime moves, adds or removes the entry of a room. A room on a legal
@@ -80,92 +82,4 @@ func (t *tx) expireRooms(c *ExpireRooms) *Result {
 // a room. It searches from a position, which it advances.
 func (v *View) HasLifetimesBefore(beforeMS int64, at *ExpiryPosition) (bool, error) {
 	return v.findExpired(lifetimePrefix(), beforeMS, at)
-}
-
-// A deleted room leaves its record and its ended memberships, so that a client
-// learns of the deletion however late it resumes. With thousands of rooms a
-// day, these would grow for good. So a room with a lifetime loses them after
-// EndedRoomMemory.
-
-// listEndedRoom prepares forgetRoom for a room that cleanRoom has finished.
-// details is its last record.
-func (t *tx) listEndedRoom(room uint64, rec *fsmpb.Room, details *fsmpb.RoomDetails) {
-	if rec.DeleteAfterMs == 0 {
-		return
-	}
-
-	t.removeEntry(roomEventKey, room, cursor.At(details.ChangeIndex, details.ChangeNumber))
-	t.removeEntry(roomEventKey, room, cursor.At(details.ImportIndex, details.ImportNumber))
-	t.set(endedRoomKey(rec.DeleteTimeMs, room), nil)
-}
-
-// removeEntry removes an entry from an index of changes, unless the position is
-// zero.
-func (t *tx) removeEntry(keyOf func(owner uint64, p Position) []byte, owner uint64, p Position) {
-	if p != (Position{}) {
-		t.remove(keyOf(owner, p))
-	}
-}
-
-// maxForgottenMembers is the number of accounts in one ForgetRoom.
-const maxForgottenMembers = 100
-
-// forgetRoom removes the ended memberships of a deleted room, and at last its
-// record.
-func (t *tx) forgetRoom(c *ForgetRoom) *Result {
-	k := endedRoomKey(t.room(c.Room).GetDeleteTimeMs(), c.Room)
-	switch {
-	case len(c.Accounts) > maxForgottenMembers:
-		return tooMany("accounts", maxForgottenMembers)
-	case !t.has(k):
-		return &Result{}
-	}
-
-	for _, account := range c.Accounts {
-		t.forgetMember(c.Room, account)
-	}
-	if c.Last {
-		t.remove(roomKey(c.Room))
-		t.remove(k)
-	}
-	return &Result{}
-}
-
-func (t *tx) forgetMember(room, account uint64) {
-	m := t.storedMember(account, room)
-	if m == nil {
-		return
-	}
-
-	t.removeEntry(roomEventKey, room, lastChange(m))
-	t.removeEntry(accountEventKey, account, lastChange(m))
-	t.removeEntry(accountEventKey, account, restrictionPosition(m))
-	t.removeEntry(accountEventKey, account, cursor.At(m.SettingsIndex, m.SettingsNumber))
-	for _, k := range [][]byte{memberKey(account, room), requestedKey(account, room), editedKey(account, room)} {
-		if t.has(k) {
-			t.remove(k)
-		}
-	}
-}
-
-// NextForgetRoom returns the next command for the rooms with a lifetime that
-// were deleted before a time, or nil. It searches from a position, which it
-// advances.
-//
-// The index of the room's changes is the only list of its former members. A
-// command cannot scan it, because it is not cached.
-func (v *View) NextForgetRoom(beforeMS int64, at *ExpiryPosition) (*ForgetRoom, error) {
-	if found, err := v.findExpired(endedRoomPrefix(), beforeMS, at); !found {
-		return nil, err
-	}
-
-	c := &ForgetRoom{Room: lastNumber(at.key), Last: true}
-	v.scanPrefix(roomEventPrefix(c.Room), func(k, value []byte) bool {
-		if account := decodeAs[fsmpb.RoomEvent](&v.reader, k, value).GetMember(); account != 0 {
-			c.Accounts = append(c.Accounts, account)
-		}
-		c.Last = len(c.Accounts) < maxForgottenMembers
-		return c.Last
-	})
-	return c, v.err
 }

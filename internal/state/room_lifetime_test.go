@@ -35,10 +35,20 @@ func (h *harness) forgetRooms() (n int) {
 			return n
 		}
 		h.mustApply(Actor{}, c)
-		if c.Last {
+		if h.newView().room(c.Room) == nil {
 			n++
 		}
 	}
+}
+
+// checkBatches checks that a node which applies the log in batches of a size gets
+// the same state.
+func (h *harness) checkBatches(t *testing.T, size int) {
+	batched := newHarness(t)
+	for len(batched.log) < len(h.log) {
+		batched.applyBatch(batched.missingEntries(h, size))
+	}
+	checkEqual(t, batched, h)
 }
 
 func TestLifetime(t *testing.T) {
@@ -76,9 +86,66 @@ func TestLifetime(t *testing.T) {
 	h.checkRejected(Actor{}, nil, match, chaterr.ErrNoSuchRoom)
 }
 
+// TestLifetime_Restarts: a call that changes a room grants the whole lifetime
+// that it names.
+func TestLifetime_Restarts(t *testing.T) {
+	h := newHarness(t)
+	h.addUser("ann")
+	for _, c := range []*EnsureRoom{{}, {Members: []string{"ann"}}, {Archived: new(true)}} {
+		c.Key = "match"
+		c.DeleteAfterMs = new(int64(10 * minuteMS))
+		room := h.mustApply(Actor{}, c).Room
+		h.nowMS += 9 * minuteMS
+		h.mustApply(Actor{}, &ExpireRooms{BeforeMs: h.nowMS})
+		assert.True(t, isManaged(h.newView().room(room)), "%v", c)
+	}
+}
+
+// TestLifetime_EndOfHold: the end of a hold deletes an overdue room only with
+// consent.
+func TestLifetime_EndOfHold(t *testing.T) {
+	h := newHarness(t)
+	room := h.mustApply(Actor{}, &EnsureRoom{Key: "match", DeleteAfterMs: new(int64(minuteMS))}).Room
+	hold := func(isHeld bool) *AdminSetRecordKeeping {
+		return &AdminSetRecordKeeping{Room: room, LegalHold: &isHeld}
+	}
+	h.mustApply(Actor{}, hold(true))
+	assert.NoError(t, Err(h.applyEntry(h.expecting(Actor{}, hold(false), &Expectation{}))[0]))
+
+	h.mustApply(Actor{}, hold(true))
+	h.nowMS += 2 * minuteMS
+	found := h.confirm(Actor{}, hold(false)).Expected.Consequences
+	assert.True(t, found.DeletesRoom && found.DeletesRecord)
+}
+
+// TestLifetime_Audience: the viewers of a forgotten room have still not met,
+// even those whose records stay because they had left before it got a lifetime.
+func TestLifetime_Audience(t *testing.T) {
+	SetTestMemberEventLimit(1)
+	defer SetTestMemberEventLimit(0)
+
+	h := newHarness(t)
+	ann, ben := h.addUser("ann"), h.addUser("ben")
+	h.addUser("cem")
+	h.addUser("dan")
+	names := []string{"cem", "dan", "ann", "ben"}
+	room := h.mustApply(Actor{}, &EnsureRoom{Key: "live", Members: names, Rules: &Rules{Send: RoleModerator}}).Room
+	h.mustApply(Actor{}, &RemoveMembers{Room: room, Members: names[2:]})
+	h.mustApply(Actor{}, &EnsureRoom{Key: "live", DeleteAfterMs: new(int64(minuteMS))})
+
+	h.nowMS += 2 * minuteMS
+	h.mustApply(Actor{}, &ExpireRooms{BeforeMs: h.nowMS})
+	h.cleanDeletedRooms()
+	assert.Equal(t, 1, h.forgetRooms())
+	assert.False(t, must.Get(h.newView().Viewer(ann.Account, SeesNoAudience).HasMet(ben.Account)))
+}
+
 // TestLifetime_LeavesNothing: after each round of matches, the state has as
 // many records as after the first.
 func TestLifetime_LeavesNothing(t *testing.T) {
+	SetTestMemberEventLimit(maxForgottenMembers / 2)
+	defer SetTestMemberEventLimit(0)
+
 	h := newHarness(t)
 	var names []string
 	for i := range maxForgottenMembers {
@@ -86,6 +153,8 @@ func TestLifetime_LeavesNothing(t *testing.T) {
 		h.addUser(names[i])
 	}
 	ann := h.addUser("ann")
+	h.addUser("bot")
+	customer := h.addUser("customer")
 
 	var first map[string]int
 	for range 2 {
@@ -93,6 +162,25 @@ func TestLifetime_LeavesNothing(t *testing.T) {
 		h.mustApply(Actor{}, &EnsureRoom{Key: "match", Members: []string{"ann"}, DeleteAfterMs: new(int64(minuteMS))})
 		h.mustApply(ann, &SendMessage{Target: ToRoom(room), Text: "gg", Mentions: names[:1]})
 		h.mustApply(ann, &React{Room: room, Seq: 1, Key: "a"})
+		post := func(root uint64) *Result {
+			m := &SendMessage{Target: ToRoom(room), ThreadRoot: root, Text: "x", Mentions: names[:1]}
+			c := h.newCommand(Actor{}, nil, &PostMessage{Sender: "bot", Message: m})
+			c.Requester = &customer.Account
+			r := h.applyEntry(c)[0]
+			assert.NoError(t, Err(r))
+			return r
+		}
+		for range maxCleanup + 1 {
+			h.mustApply(ann, &HideMessages{Room: room, Seqs: []uint64{post(0).Seq}})
+		}
+		expired := post(1).Room
+		h.mustApply(ann, &HideMessages{Room: post(2).Room, Seqs: []uint64{1}})
+		for range minRange + 1 {
+			post(3)
+		}
+		h.mustApply(Actor{}, &TrimRoom{Room: room, FirstSeq: 4})
+		h.mustApply(Actor{}, &TrimRoom{Room: expired, FirstSeq: 2})
+		h.mustApply(Actor{}, &TrimRoom{Room: post(3).Room, FirstSeq: 2})
 		h.mustApply(ann, &UpdateNotificationSettings{Room: room, Settings: &NotificationSettings{Favorite: true}})
 		h.mustApply(Actor{}, &AdminRestrict{Restrict: &Restrict{Room: room, Name: "ann", Kind: Mute}})
 		h.mustApply(Actor{}, &AdminRestrict{Restrict: &Restrict{Room: room, Name: "user1", Kind: Ban}})
@@ -114,9 +202,10 @@ func TestLifetime_LeavesNothing(t *testing.T) {
 			first = maps.Clone(counts)
 		}
 		assert.Equal(t, first, counts)
-		assert.Equal(t, 0, counts["Room"]+counts["Member"])
+		assert.Equal(t, 0, counts["Room"]+counts["Member"]+counts["Follower"]+counts["HiddenMessage"])
 		h.checkUsage()
 	}
+	h.checkBatches(t, 1000)
 }
 
 // TestLifetime_Random: whatever has happened in a room, no later command or
@@ -150,6 +239,7 @@ func TestLifetime_Random(t *testing.T) {
 				}
 			}
 		}
+		h.checkBatches(t, 2+g.IntN(40))
 		assert.NotZero(t, forgotten)
 		assert.Zero(t, h.state.meta.Quarantined)
 	})

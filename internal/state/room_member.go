@@ -178,6 +178,10 @@ func (t *tx) putMemberRecord(k []byte, m *fsmpb.Member) {
 			t.noteMembership(parseIDKey(k), parseMemberKey(k))
 		}
 	}
+	if m.Left && t.batch.meta.Level >= 4 { // the others are in the lists of members and followers
+		room := lastNumber(k)
+		t.noteRemnant(room, t.room(room), memberKey(parseIDKey(k), room))
+	}
 	t.put(k, m)
 }
 

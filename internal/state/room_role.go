@@ -99,7 +99,7 @@ func (t *tx) setRole(c *SetRole) *Result {
 		t.checkNewOwner(account, old, c.Role),
 	)
 	switch {
-	case rejection == nil && t.undoesRestrict(m, old, c.Role):
+	case rejection == nil && t.undoesRestrict(c.Room, account, m, old, c.Role):
 		return overtaken("user")
 	case old == c.Role && isRestriction(old) && rejection == nil:
 		t.confirmRestriction(c.Room, account, m, own)
@@ -125,7 +125,10 @@ func (t *tx) setRole(c *SetRole) *Result {
 		t.invite(c.Room, rec, actor, account, m)
 		return &Result{Room: c.Room}
 	}
-	return t.changeRole(c.Room, rec, account, m, c.Role, own)
+
+	r = t.changeRole(c.Room, rec, account, m, c.Role, own)
+	t.makeBanPermanent(c.Room, account, own)
+	return r
 }
 
 // isOutdatedRemoval reports whether a request for RoleNone must have no effect.

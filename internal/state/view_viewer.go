@@ -105,6 +105,8 @@ func (w *Viewer) hasMetIn(room, account uint64) bool {
 
 	rec := w.view.room(room)
 	switch own := w.view.member(w.account, room); {
+	case rec == nil: // a forgotten room no longer says whether it had an audience
+		return false
 	case own == nil, !w.sight.shows(rec, own, other):
 		return false
 	case isOutsider(other): // only for those who can end its ban

@@ -124,8 +124,9 @@ type Room struct {
 
 	// DeleteAfter gives the room a lifetime, such as that of a match: the
 	// cluster deletes the room when it and its threads have had no message for
-	// this time, counted from this call at the earliest. It is at least a
-	// minute, and [client.KeepForever] removes a lifetime.
+	// this time. It counts from this call at the earliest, unless the call
+	// changes nothing. It is at least a minute, and [client.KeepForever] removes
+	// a lifetime.
 	//
 	// A legal hold defers the deletion, sinks still receive all messages, and
 	// reports keep their copies. After 30 more days, the cluster forgets who

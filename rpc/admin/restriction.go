@@ -46,7 +46,9 @@ func (c *Client) Unmute(ctx context.Context, roomID, user string) error {
 // the return. The end of the ban adds nobody. A ban [Everywhere] disables the
 // account, as UpdateAccount does, and ends its sessions.
 //
-// Errors: as for [Client.Mute], and [client.ErrDirectRoom].
+// Errors: as for [Client.Mute], [client.ErrDirectRoom], and
+// [client.ErrNotAllowed] for the room's owner, and for the last member of a
+// private room that the ban would delete. Mute such a user instead.
 func (c *Client) Ban(ctx context.Context, roomID, user string, d time.Duration, reason string) (client.Restriction, error) {
 	req := &adminpb.RestrictRequest{User: user, Duration: durationpb.New(d), Reason: reason}
 	return c.restrict(ctx, roomID, client.Banned, req)

@@ -431,7 +431,8 @@ type DeletionPreview struct {
 	HeldRoomId string `protobuf:"bytes,3,opt,name=held_room_id,json=heldRoomId,proto3" json:"held_room_id,omitempty"`
 	// The same with erase, which also concerns deleted accounts with this name.
 	ErasureHeldRoomId string `protobuf:"bytes,4,opt,name=erasure_held_room_id,json=erasureHeldRoomId,proto3" json:"erasure_held_room_id,omitempty"`
-	// The rooms that the account owns, and that get another owner or none.
+	// The rooms that the account owns, and that get another owner or none. Like
+	// the next field, it is not set if there are none.
 	OwnedRooms *RoomSample `protobuf:"bytes,60,opt,name=owned_rooms,json=ownedRooms,proto3" json:"owned_rooms,omitempty"`
 	// The private rooms of which the account is the last member. Each is deleted
 	// once none of its authors has an account.
@@ -2095,7 +2096,8 @@ func (*DeleteRoomResponse) Descriptor() ([]byte, []int) {
 // RoomSample counts rooms, and names the first ones.
 type RoomSample struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	Count uint32                 `protobuf:"varint,1,opt,name=count,proto3" json:"count,omitempty"`
+	// The number of all these rooms.
+	Count uint32 `protobuf:"varint,1,opt,name=count,proto3" json:"count,omitempty"`
 	// At most five.
 	Names         []string `protobuf:"bytes,2,rep,name=names,proto3" json:"names,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -2229,14 +2231,17 @@ type isPreviewChangeRequest_Change interface {
 }
 
 type PreviewChangeRequest_SetRole struct {
+	// It can delete the room, change its owner, and end invitations.
 	SetRole *SetRoleRequest `protobuf:"bytes,1,opt,name=set_role,json=setRole,proto3,oneof"`
 }
 
 type PreviewChangeRequest_SetRecordKeeping struct {
+	// The end of a hold can expire messages, and delete a room with a lifetime.
 	SetRecordKeeping *SetRecordKeepingRequest `protobuf:"bytes,2,opt,name=set_record_keeping,json=setRecordKeeping,proto3,oneof"`
 }
 
 type PreviewChangeRequest_DeleteRoom struct {
+	// It always deletes the room, and with it any record.
 	DeleteRoom *DeleteRoomRequest `protobuf:"bytes,3,opt,name=delete_room,json=deleteRoom,proto3,oneof"`
 }
 

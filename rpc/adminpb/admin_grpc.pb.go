@@ -219,6 +219,9 @@ type AdminServiceClient interface {
 	//   - NO_SUCH_ROOM, NO_SUCH_USER (NOT_FOUND).
 	//   - DIRECT_ROOM (FAILED_PRECONDITION) in a direct room, except for the mute of
 	//     one of its users.
+	//   - NOT_ALLOWED (PERMISSION_DENIED) for a ban that would take a room from its
+	//     owner, or delete a private room with its last member. Mute that user, or
+	//     call SetRole, which has a preview.
 	//   - OPERATION_TOO_OLD (FAILED_PRECONDITION) as for RoomService.Restrict.
 	//
 	// Retry: safe.
@@ -703,6 +706,9 @@ type AdminServiceServer interface {
 	//   - NO_SUCH_ROOM, NO_SUCH_USER (NOT_FOUND).
 	//   - DIRECT_ROOM (FAILED_PRECONDITION) in a direct room, except for the mute of
 	//     one of its users.
+	//   - NOT_ALLOWED (PERMISSION_DENIED) for a ban that would take a room from its
+	//     owner, or delete a private room with its last member. Mute that user, or
+	//     call SetRole, which has a preview.
 	//   - OPERATION_TOO_OLD (FAILED_PRECONDITION) as for RoomService.Restrict.
 	//
 	// Retry: safe.

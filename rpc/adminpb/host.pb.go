@@ -261,9 +261,9 @@ type EnsureRoomRequest struct {
 	// raftchat.v1.UpdateRoomRequest.rules_mask.
 	RulesMask *fieldmaskpb.FieldMask `protobuf:"bytes,70,opt,name=rules_mask,json=rulesMask,proto3" json:"rules_mask,omitempty"`
 	// The cluster deletes the room when it and its threads have had no message
-	// for this time, counted from this call at the earliest. It is at least a
-	// minute, and the deletion can be a minute late. 0 keeps the room. If the
-	// field is not set, the room keeps its value.
+	// for this time. It counts from this call at the earliest, unless the call
+	// changes nothing. It is at least a minute, and the deletion can be a minute
+	// late. 0 keeps the room. If the field is not set, the room keeps its value.
 	//
 	// A legal hold defers the deletion, sinks still receive all messages, and
 	// reports keep their copies. After 30 more days, the cluster forgets who was
@@ -1798,8 +1798,8 @@ type ImportedMembership struct {
 	// has hidden.
 	Hidden []string `protobuf:"bytes,11,rep,name=hidden,proto3" json:"hidden,omitempty"`
 	// The user's mute in the room, in a membership without a role. Only end_time,
-	// reason, create_time and restricted_by count. It also applies to a room with
-	// new messages.
+	// reason, create_time, moderator and restricted_by count, and the reason of a
+	// deleted moderator is dropped. It also applies to a room with new messages.
 	Mute *chatpb.Restriction `protobuf:"bytes,70,opt,name=mute,proto3" json:"mute,omitempty"`
 	// The end and the reason of the role BANNED, as for mute.
 	Ban           *chatpb.Restriction `protobuf:"bytes,71,opt,name=ban,proto3" json:"ban,omitempty"`

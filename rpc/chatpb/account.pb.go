@@ -2619,8 +2619,9 @@ func (x *GetOperationRequest) GetId() string {
 }
 
 type GetOperationResponse struct {
-	state   protoimpl.MessageState `protogen:"open.v1"`
-	Outcome OperationOutcome       `protobuf:"varint,1,opt,name=outcome,proto3,enum=raftchat.v1.OperationOutcome" json:"outcome,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// What has become of the earlier call so far.
+	Outcome OperationOutcome `protobuf:"varint,1,opt,name=outcome,proto3,enum=raftchat.v1.OperationOutcome" json:"outcome,omitempty"`
 	// Set if a Send is DONE.
 	Receipt       *Receipt `protobuf:"bytes,2,opt,name=receipt,proto3" json:"receipt,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -2717,8 +2718,10 @@ func (x *CancelOperationRequest) GetId() string {
 }
 
 type CancelOperationResponse struct {
-	state   protoimpl.MessageState `protogen:"open.v1"`
-	Outcome OperationOutcome       `protobuf:"varint,1,opt,name=outcome,proto3,enum=raftchat.v1.OperationOutcome" json:"outcome,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// What has become of the earlier call. It is DONE if the cancellation is too
+	// late.
+	Outcome OperationOutcome `protobuf:"varint,1,opt,name=outcome,proto3,enum=raftchat.v1.OperationOutcome" json:"outcome,omitempty"`
 	// Set if a Send is DONE.
 	Receipt       *Receipt `protobuf:"bytes,2,opt,name=receipt,proto3" json:"receipt,omitempty"`
 	unknownFields protoimpl.UnknownFields

@@ -32,14 +32,17 @@ const (
 	// The user keeps the role, but each call that other users would see fails
 	// with MUTED: messages, edits, reactions, pins, signals, invitations, changes
 	// of rooms and of other users' roles, and a new display name, avatar or data.
-	// The user can still read, join, leave, report, block and delete.
+	// The user can still read, join, leave, report and block, and can delete the
+	// user's own messages and reactions, but neither those of others nor a room.
 	//
 	// A mute in a room covers its threads. It also freezes the profile while the
 	// user is a member, or regardless of that if an operator has imposed it. A
-	// mute everywhere also prevents new rooms.
+	// user who leaves and changes the profile cannot join again during the mute.
+	// A mute everywhere also prevents new rooms.
 	RestrictionKind_RESTRICTION_KIND_MUTE RestrictionKind = 1
-	// In a room, the role BANNED. Its end lets the user join again, but adds
-	// nobody. Everywhere, a disabled account, whose sessions end.
+	// In a room, the role BANNED, which also removes the user's reactions and
+	// ends the invitations that the user has sent. Its end lets the user join
+	// again, but adds nobody. Everywhere, a disabled account, whose sessions end.
 	RestrictionKind_RESTRICTION_KIND_BAN RestrictionKind = 2
 )
 
@@ -1048,10 +1051,12 @@ type Expectation struct {
 	// The present role of the user whom the request names, or of the caller for
 	// LeaveRoom. UNSPECIFIED accepts each role.
 	Role MemberRole `protobuf:"varint,1,opt,name=role,proto3,enum=raftchat.v1.MemberRole" json:"role,omitempty"`
-	// The present Room.keeps_versions and Room.legal_hold. A field that is not set
-	// accepts both values. Only operators and the application can expect a hold.
+	// The present Room.keeps_versions. If the field is not set, it accepts both
+	// values.
 	KeepsVersions *bool `protobuf:"varint,2,opt,name=keeps_versions,json=keepsVersions,proto3,oneof" json:"keeps_versions,omitempty"`
-	LegalHold     *bool `protobuf:"varint,3,opt,name=legal_hold,json=legalHold,proto3,oneof" json:"legal_hold,omitempty"`
+	// The same for Room.legal_hold. Only operators and the application can expect
+	// a hold.
+	LegalHold *bool `protobuf:"varint,3,opt,name=legal_hold,json=legalHold,proto3,oneof" json:"legal_hold,omitempty"`
 	// The request may have these consequences, or fewer. Without the field, it may
 	// have none.
 	Consequences  *Consequences `protobuf:"bytes,4,opt,name=consequences,proto3" json:"consequences,omitempty"`
@@ -1120,7 +1125,8 @@ func (x *Expectation) GetConsequences() *Consequences {
 // Consequences are the effects of a request that its caller cannot undo.
 type Consequences struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The room is deleted with its messages, for example with its last member.
+	// The room is deleted with its messages, for example with its last member, or
+	// with the end of a legal hold during which its lifetime has passed.
 	DeletesRoom bool `protobuf:"varint,1,opt,name=deletes_room,json=deletesRoom,proto3" json:"deletes_room,omitempty"`
 	// The deleted room keeps a record; see Room.keeps_versions.
 	DeletesRecord bool `protobuf:"varint,2,opt,name=deletes_record,json=deletesRecord,proto3" json:"deletes_record,omitempty"`
@@ -1294,18 +1300,22 @@ type isPreviewChangeRequest_Change interface {
 }
 
 type PreviewChangeRequest_LeaveRoom struct {
+	// It can delete the room, change its owner, and end invitations.
 	LeaveRoom *LeaveRoomRequest `protobuf:"bytes,1,opt,name=leave_room,json=leaveRoom,proto3,oneof"`
 }
 
 type PreviewChangeRequest_SetRole struct {
+	// It can have the same consequences.
 	SetRole *SetRoleRequest `protobuf:"bytes,2,opt,name=set_role,json=setRole,proto3,oneof"`
 }
 
 type PreviewChangeRequest_UpdateRoom struct {
+	// Only its rules count. They can end invitations, and expire messages.
 	UpdateRoom *UpdateRoomRequest `protobuf:"bytes,3,opt,name=update_room,json=updateRoom,proto3,oneof"`
 }
 
 type PreviewChangeRequest_DeleteRoom struct {
+	// It always deletes the room.
 	DeleteRoom *DeleteRoomRequest `protobuf:"bytes,4,opt,name=delete_room,json=deleteRoom,proto3,oneof"`
 }
 

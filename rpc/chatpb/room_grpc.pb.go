@@ -138,6 +138,8 @@ type RoomServiceClient interface {
 	//     ended; see SetRole.
 	//   - NOT_ALLOWED (PERMISSION_DENIED) for a banned user, and for a guest who
 	//     needs an invitation and has none.
+	//   - MUTED (PERMISSION_DENIED) if the caller is muted in the room, and has
+	//     chosen a new display name, avatar or data since leaving it.
 	//   - LIMIT (RESOURCE_EXHAUSTED) if the room has 100 members or more, and the
 	//     caller has 1,000 such rooms already; see ArchiveRoom.
 	//
@@ -649,6 +651,8 @@ type RoomServiceServer interface {
 	//     ended; see SetRole.
 	//   - NOT_ALLOWED (PERMISSION_DENIED) for a banned user, and for a guest who
 	//     needs an invitation and has none.
+	//   - MUTED (PERMISSION_DENIED) if the caller is muted in the room, and has
+	//     chosen a new display name, avatar or data since leaving it.
 	//   - LIMIT (RESOURCE_EXHAUSTED) if the room has 100 members or more, and the
 	//     caller has 1,000 such rooms already; see ArchiveRoom.
 	//

@@ -52,7 +52,8 @@ const (
 	// Muted is a user who keeps the role, but whose calls fail with [ErrMuted]
 	// if other users would see them: messages, edits, reactions, pins, signals,
 	// invitations, changes of rooms and roles, and a new profile. The user can
-	// still read, join, leave, report, block and delete.
+	// still read, join, leave, report and block, and can delete the user's own
+	// messages and reactions.
 	Muted RestrictionKind = iota + 1
 
 	// Banned is a user with [RoleBanned] in a room, or with a disabled account.

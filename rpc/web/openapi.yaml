@@ -1682,6 +1682,8 @@ paths:
             ended; see SetRole.
           - NOT_ALLOWED (PERMISSION_DENIED) for a banned user, and for a guest who
             needs an invitation and has none.
+          - MUTED (PERMISSION_DENIED) if the caller is muted in the room, and has
+            chosen a new display name, avatar or data since leaving it.
           - LIMIT (RESOURCE_EXHAUSTED) if the room has 100 members or more, and the
             caller has 1,000 such rooms already; see ArchiveRoom.
 
@@ -2553,6 +2555,9 @@ paths:
           - NO_SUCH_ROOM, NO_SUCH_USER (NOT_FOUND).
           - DIRECT_ROOM (FAILED_PRECONDITION) in a direct room, except for the mute of
             one of its users.
+          - NOT_ALLOWED (PERMISSION_DENIED) for a ban that would take a room from its
+            owner, or delete a private room with its last member. Mute that user, or
+            call SetRole, which has a preview.
           - OPERATION_TOO_OLD (FAILED_PRECONDITION) as for RoomService.Restrict.
 
         Retry: safe.
@@ -3683,6 +3688,9 @@ definitions:
     properties:
       outcome:
         $ref: '#/definitions/OperationOutcome'
+        description: |-
+          What has become of the earlier call. It is DONE if the cancellation is too
+          late.
       receipt:
         $ref: '#/definitions/Receipt'
         description: Set if a Send is DONE.
@@ -3708,8 +3716,9 @@ definitions:
     properties:
       deletesRoom:
         type: boolean
-        description: The room is deleted with its messages, for example with its last
-          member.
+        description: |-
+          The room is deleted with its messages, for example with its last member, or
+          with the end of a legal hold during which its lifetime has passed.
       deletesRecord:
         type: boolean
         description: The deleted room keeps a record; see Room.keeps_versions.
@@ -3847,8 +3856,9 @@ definitions:
           this name.
       ownedRooms:
         $ref: '#/definitions/RoomSample'
-        description: The rooms that the account owns, and that get another owner or
-          none.
+        description: |-
+          The rooms that the account owns, and that get another owner or none. Like
+          the next field, it is not set if there are none.
       abandonedRooms:
         $ref: '#/definitions/RoomSample'
         description: |-
@@ -3941,9 +3951,9 @@ definitions:
         type: string
         description: |-
           The cluster deletes the room when it and its threads have had no message
-          for this time, counted from this call at the earliest. It is at least a
-          minute, and the deletion can be a minute late. 0 keeps the room. If the
-          field is not set, the room keeps its value.
+          for this time. It counts from this call at the earliest, unless the call
+          changes nothing. It is at least a minute, and the deletion can be a minute
+          late. 0 keeps the room. If the field is not set, the room keeps its value.
 
           A legal hold defers the deletion, sinks still receive all messages, and
           reports keep their copies. After 30 more days, the cluster forgets who was
@@ -4002,10 +4012,13 @@ definitions:
       keepsVersions:
         type: boolean
         description: |-
-          The present Room.keeps_versions and Room.legal_hold. A field that is not set
-          accepts both values. Only operators and the application can expect a hold.
+          The present Room.keeps_versions. If the field is not set, it accepts both
+          values.
       legalHold:
         type: boolean
+        description: |-
+          The same for Room.legal_hold. Only operators and the application can expect
+          a hold.
       consequences:
         $ref: '#/definitions/Consequences'
         description: |-
@@ -4219,6 +4232,7 @@ definitions:
     properties:
       outcome:
         $ref: '#/definitions/OperationOutcome'
+        description: What has become of the earlier call so far.
       receipt:
         $ref: '#/definitions/Receipt'
         description: Set if a Send is DONE.
@@ -4626,8 +4640,8 @@ definitions:
         $ref: '#/definitions/Restriction'
         description: |-
           The user's mute in the room, in a membership without a role. Only end_time,
-          reason, create_time and restricted_by count. It also applies to a room with
-          new messages.
+          reason, create_time, moderator and restricted_by count, and the reason of a
+          deleted moderator is dropped. It also applies to a room with new messages.
       ban:
         $ref: '#/definitions/Restriction'
         description: The end and the reason of the role BANNED, as for mute.
@@ -5999,13 +6013,16 @@ definitions:
        - RESTRICTION_KIND_MUTE: The user keeps the role, but each call that other users would see fails
       with MUTED: messages, edits, reactions, pins, signals, invitations, changes
       of rooms and of other users' roles, and a new display name, avatar or data.
-      The user can still read, join, leave, report, block and delete.
+      The user can still read, join, leave, report and block, and can delete the
+      user's own messages and reactions, but neither those of others nor a room.
 
       A mute in a room covers its threads. It also freezes the profile while the
       user is a member, or regardless of that if an operator has imposed it. A
-      mute everywhere also prevents new rooms.
-       - RESTRICTION_KIND_BAN: In a room, the role BANNED. Its end lets the user join again, but adds
-      nobody. Everywhere, a disabled account, whose sessions end.
+      user who leaves and changes the profile cannot join again during the mute.
+      A mute everywhere also prevents new rooms.
+       - RESTRICTION_KIND_BAN: In a room, the role BANNED, which also removes the user's reactions and
+      ends the invitations that the user has sent. Its end lets the user join
+      again, but adds nobody. Everywhere, a disabled account, whose sessions end.
   Role:
     type: string
     enum:
@@ -6246,6 +6263,7 @@ definitions:
       count:
         type: integer
         format: int64
+        description: The number of all these rooms.
       names:
         type: array
         items:
@@ -7191,10 +7209,14 @@ definitions:
     properties:
       setRole:
         $ref: '#/definitions/admin.v1.SetRoleRequest'
+        description: It can delete the room, change its owner, and end invitations.
       setRecordKeeping:
         $ref: '#/definitions/SetRecordKeepingRequest'
+        description: The end of a hold can expire messages, and delete a room with
+          a lifetime.
       deleteRoom:
         $ref: '#/definitions/admin.v1.DeleteRoomRequest'
+        description: It always deletes the room, and with it any record.
   admin.v1.PreviewChangeResponse:
     type: object
     properties:
@@ -7566,12 +7588,16 @@ definitions:
     properties:
       leaveRoom:
         $ref: '#/definitions/LeaveRoomRequest'
+        description: It can delete the room, change its owner, and end invitations.
       setRole:
         $ref: '#/definitions/raftchat.v1.SetRoleRequest'
+        description: It can have the same consequences.
       updateRoom:
         $ref: '#/definitions/UpdateRoomRequest'
+        description: Only its rules count. They can end invitations, and expire messages.
       deleteRoom:
         $ref: '#/definitions/raftchat.v1.DeleteRoomRequest'
+        description: It always deletes the room.
   raftchat.v1.PreviewChangeResponse:
     type: object
     properties:

@@ -10,7 +10,8 @@
 //	{"events": [{"id": "01J…", "event": {"message": {…}}, "notify": ["sam"]}]}
 //
 // event is a raftchat.v1.Event. Those that are private to one user, such as
-// read markers, are not sent. notify has the users with
+// read markers, are not sent. Mutes and bans are sent with their reasons, as
+// restrictionChanged. notify has the users with
 // [chat.ShowNotification]. An element has at most 100 users, and further
 // elements repeat the event. After a timeout, the requests get smaller.
 //
@@ -308,7 +309,7 @@ func (s *sender) describeEvent(e chat.Event) string {
 }
 
 // isPrivate reports whether an event concerns only its own user. Read markers
-// would also be most of the events.
+// would also be most of the events. A mute or a ban also concerns the backend.
 func isPrivate(e chat.Event) bool {
 	return e.Kind == client.MarkerMoved || e.Kind == client.MessagesHidden || e.Kind == client.SettingsChanged ||
 		e.Kind == client.BlocksChanged

@@ -2829,7 +2829,7 @@ func (x *Restrict) GetLift() bool {
 
 // Restriction is the record of a mute, or of the end and the reason of a ban.
 // Its key contains the room, which is 0 for everywhere, the kind and the
-// account. An import sets only the first four fields.
+// account. An import sets only the first four fields, and moderator_name.
 type Restriction struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// 0 means no end.
@@ -2842,7 +2842,12 @@ type Restriction struct {
 	Moderator uint64 `protobuf:"varint,5,opt,name=moderator,proto3" json:"moderator,omitempty"`
 	// For the ban of a reader, the rank that had imposed that role, which returns
 	// with the end of the ban.
-	ReaderRank    Role `protobuf:"varint,6,opt,name=reader_rank,json=readerRank,proto3,enum=raftchat.fsm.v1.Role" json:"reader_rank,omitempty"`
+	ReaderRank Role `protobuf:"varint,6,opt,name=reader_rank,json=readerRank,proto3,enum=raftchat.fsm.v1.Role" json:"reader_rank,omitempty"`
+	// For a mute in a room, whether the account has left the room and then added
+	// to its profile.
+	ProfileChanged bool `protobuf:"varint,7,opt,name=profile_changed,json=profileChanged,proto3" json:"profile_changed,omitempty"`
+	// Only in an import: the name of the moderator, or empty.
+	ModeratorName string `protobuf:"bytes,8,opt,name=moderator_name,json=moderatorName,proto3" json:"moderator_name,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2917,6 +2922,20 @@ func (x *Restriction) GetReaderRank() Role {
 		return x.ReaderRank
 	}
 	return Role_ROLE_UNSPECIFIED
+}
+
+func (x *Restriction) GetProfileChanged() bool {
+	if x != nil {
+		return x.ProfileChanged
+	}
+	return false
+}
+
+func (x *Restriction) GetModeratorName() string {
+	if x != nil {
+		return x.ModeratorName
+	}
+	return ""
 }
 
 // ExpireRestrictions ends some of the restrictions whose end is not after log
@@ -8937,7 +8956,7 @@ const file_raftchat_fsm_v1_entry_proto_rawDesc = "" +
 	"\vduration_ms\x18\x04 \x01(\x03R\n" +
 	"durationMs\x12\x16\n" +
 	"\x06reason\x18\x05 \x01(\tR\x06reason\x12\x12\n" +
-	"\x04lift\x18\x06 \x01(\bR\x04lift\"\xec\x01\n" +
+	"\x04lift\x18\x06 \x01(\bR\x04lift\"\xbc\x02\n" +
 	"\vRestriction\x12\x1e\n" +
 	"\vend_time_ms\x18\x01 \x01(\x03R\tendTimeMs\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\x12$\n" +
@@ -8945,7 +8964,9 @@ const file_raftchat_fsm_v1_entry_proto_rawDesc = "" +
 	"\x04rank\x18\x04 \x01(\x0e2\x15.raftchat.fsm.v1.RoleR\x04rank\x12\x1c\n" +
 	"\tmoderator\x18\x05 \x01(\x04R\tmoderator\x126\n" +
 	"\vreader_rank\x18\x06 \x01(\x0e2\x15.raftchat.fsm.v1.RoleR\n" +
-	"readerRank\"\x14\n" +
+	"readerRank\x12'\n" +
+	"\x0fprofile_changed\x18\a \x01(\bR\x0eprofileChanged\x12%\n" +
+	"\x0emoderator_name\x18\b \x01(\tR\rmoderatorName\"\x14\n" +
 	"\x12ExpireRestrictions\"*\n" +
 	"\vExpireRooms\x12\x1b\n" +
 	"\tbefore_ms\x18\x01 \x01(\x03R\bbeforeMs\"P\n" +

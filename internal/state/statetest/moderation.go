@@ -20,7 +20,11 @@ func (g *Generator) moderationPayload() proto.Message {
 	case n < 8:
 		return &fsmpb.ExpireRestrictions{}
 	case n < 10:
-		return &fsmpb.EnsureRoom{Key: g.roomKey(), DeleteAfterMs: new(60_000 * g.Int64N(4)), MustExist: n == 8}
+		c := &fsmpb.EnsureRoom{Key: g.roomKey(), DeleteAfterMs: new(60_000 * g.Int64N(4)), MustExist: n == 8}
+		if g.timeMS%2 == 0 {
+			c.Members = []string{fmt.Sprint("user", g.timeMS/2%userCount)}
+		}
+		return c
 	case n < 11:
 		rules := &fsmpb.Rules{SetSlowMode: fsmpb.Role(5 + g.IntN(2))}
 		return &fsmpb.EnsureRoom{Key: g.roomKey(), Rules: rules, RulesMask: 1 << 20}

@@ -325,6 +325,7 @@ func findUsers(records []*adminpb.ExportedRecord) (names []string) {
 	for _, r := range records {
 		names = append(names, r.GetRoom().GetDirectUsers()...)
 		names = append(names, r.GetMembership().GetUser(), r.GetMembership().GetInviter())
+		names = append(names, r.GetMembership().GetMute().GetModerator(), r.GetMembership().GetBan().GetModerator())
 		names = append(names, r.GetMessage().GetMentions()...)
 		names = append(names, findAuthors(r.GetMessage())...)
 	}

@@ -391,6 +391,9 @@ func (im *importer) renameUsers(r *record) {
 	case r.membership != nil:
 		r.membership.User = rename(r.membership.User)
 		r.membership.Inviter = rename(r.membership.Inviter)
+		if restriction := cmp.Or(r.membership.Mute, r.membership.Ban); restriction != nil {
+			restriction.Moderator = rename(restriction.Moderator)
+		}
 	case r.account != nil:
 		r.account.Name = r.user
 	}

@@ -114,12 +114,14 @@ func (s *Service) findRecent(
 		if isDecided, err = wasCarriedOut(ctx, v, r); isDecided || err != nil {
 			return err
 		}
+		moderator := uint64(state.Host)
 		if !isAdminCall {
-			if _, err := v.ModeratorRank(request.Account, room, "delete the recent messages of a user"); err != nil {
+			moderator = request.Account
+			if _, err := v.ModeratorRank(moderator, room, "delete the recent messages of a user"); err != nil {
 				return err
 			}
 		}
-		batches, err = v.MessagesOf(room, sender, firstMS, lastMS, maxRecentMessages)
+		batches, err = v.MessagesOf(moderator, room, sender, firstMS, lastMS, maxRecentMessages)
 		return err
 	})
 	return batches, isDecided, err

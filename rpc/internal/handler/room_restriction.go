@@ -210,10 +210,11 @@ func toImportedRestriction(field string, r *chatpb.Restriction) (*state.Imported
 	}
 
 	out := &state.ImportedRestriction{
-		EndTimeMs:    r.EndTime.AsTime().UnixMilli(),
-		Reason:       text.CleanText(r.Reason),
-		CreateTimeMs: r.CreateTime.AsTime().UnixMilli(),
-		Rank:         state.Role(r.RestrictedBy),
+		EndTimeMs:     r.EndTime.AsTime().UnixMilli(),
+		Reason:        text.CleanText(r.Reason),
+		CreateTimeMs:  r.CreateTime.AsTime().UnixMilli(),
+		Rank:          state.Role(r.RestrictedBy),
+		ModeratorName: r.Moderator,
 	}
 	return out, state.ValidateImportedRestriction(out)
 }

@@ -1283,6 +1283,8 @@ export const GetOperationRequestSchema: GenMessage<GetOperationRequest> = /*@__P
  */
 export type GetOperationResponse = Message<"raftchat.v1.GetOperationResponse"> & {
   /**
+   * What has become of the earlier call so far.
+   *
    * @generated from field: raftchat.v1.OperationOutcome outcome = 1;
    */
   outcome: OperationOutcome;
@@ -1326,6 +1328,9 @@ export const CancelOperationRequestSchema: GenMessage<CancelOperationRequest> = 
  */
 export type CancelOperationResponse = Message<"raftchat.v1.CancelOperationResponse"> & {
   /**
+   * What has become of the earlier call. It is DONE if the cancellation is too
+   * late.
+   *
    * @generated from field: raftchat.v1.OperationOutcome outcome = 1;
    */
   outcome: OperationOutcome;

@@ -565,14 +565,17 @@ export type Expectation = Message<"raftchat.v1.Expectation"> & {
   role: MemberRole;
 
   /**
-   * The present Room.keeps_versions and Room.legal_hold. A field that is not set
-   * accepts both values. Only operators and the application can expect a hold.
+   * The present Room.keeps_versions. If the field is not set, it accepts both
+   * values.
    *
    * @generated from field: optional bool keeps_versions = 2;
    */
   keepsVersions?: boolean | undefined;
 
   /**
+   * The same for Room.legal_hold. Only operators and the application can expect
+   * a hold.
+   *
    * @generated from field: optional bool legal_hold = 3;
    */
   legalHold?: boolean | undefined;
@@ -600,7 +603,8 @@ export const ExpectationSchema: GenMessage<Expectation> = /*@__PURE__*/
  */
 export type Consequences = Message<"raftchat.v1.Consequences"> & {
   /**
-   * The room is deleted with its messages, for example with its last member.
+   * The room is deleted with its messages, for example with its last member, or
+   * with the end of a legal hold during which its lifetime has passed.
    *
    * @generated from field: bool deletes_room = 1;
    */
@@ -655,24 +659,32 @@ export type PreviewChangeRequest = Message<"raftchat.v1.PreviewChangeRequest"> &
    */
   change: {
     /**
+     * It can delete the room, change its owner, and end invitations.
+     *
      * @generated from field: raftchat.v1.LeaveRoomRequest leave_room = 1;
      */
     value: LeaveRoomRequest;
     case: "leaveRoom";
   } | {
     /**
+     * It can have the same consequences.
+     *
      * @generated from field: raftchat.v1.SetRoleRequest set_role = 2;
      */
     value: SetRoleRequest;
     case: "setRole";
   } | {
     /**
+     * Only its rules count. They can end invitations, and expire messages.
+     *
      * @generated from field: raftchat.v1.UpdateRoomRequest update_room = 3;
      */
     value: UpdateRoomRequest;
     case: "updateRoom";
   } | {
     /**
+     * It always deletes the room.
+     *
      * @generated from field: raftchat.v1.DeleteRoomRequest delete_room = 4;
      */
     value: DeleteRoomRequest;
@@ -1801,19 +1813,22 @@ export enum RestrictionKind {
    * The user keeps the role, but each call that other users would see fails
    * with MUTED: messages, edits, reactions, pins, signals, invitations, changes
    * of rooms and of other users' roles, and a new display name, avatar or data.
-   * The user can still read, join, leave, report, block and delete.
+   * The user can still read, join, leave, report and block, and can delete the
+   * user's own messages and reactions, but neither those of others nor a room.
    *
    * A mute in a room covers its threads. It also freezes the profile while the
    * user is a member, or regardless of that if an operator has imposed it. A
-   * mute everywhere also prevents new rooms.
+   * user who leaves and changes the profile cannot join again during the mute.
+   * A mute everywhere also prevents new rooms.
    *
    * @generated from enum value: RESTRICTION_KIND_MUTE = 1;
    */
   MUTE = 1,
 
   /**
-   * In a room, the role BANNED. Its end lets the user join again, but adds
-   * nobody. Everywhere, a disabled account, whose sessions end.
+   * In a room, the role BANNED, which also removes the user's reactions and
+   * ends the invitations that the user has sent. Its end lets the user join
+   * again, but adds nobody. Everywhere, a disabled account, whose sessions end.
    *
    * @generated from enum value: RESTRICTION_KIND_BAN = 2;
    */
@@ -2155,6 +2170,8 @@ export const RoomService: GenService<{
    *     ended; see SetRole.
    *   - NOT_ALLOWED (PERMISSION_DENIED) for a banned user, and for a guest who
    *     needs an invitation and has none.
+   *   - MUTED (PERMISSION_DENIED) if the caller is muted in the room, and has
+   *     chosen a new display name, avatar or data since leaving it.
    *   - LIMIT (RESOURCE_EXHAUSTED) if the room has 100 members or more, and the
    *     caller has 1,000 such rooms already; see ArchiveRoom.
    *

@@ -290,7 +290,8 @@ export type DeletionPreview = Message<"raftchat.admin.v1.DeletionPreview"> & {
   erasureHeldRoomId: string;
 
   /**
-   * The rooms that the account owns, and that get another owner or none.
+   * The rooms that the account owns, and that get another owner or none. Like
+   * the next field, it is not set if there are none.
    *
    * @generated from field: raftchat.admin.v1.RoomSample owned_rooms = 60;
    */
@@ -1115,6 +1116,8 @@ export const DeleteRoomResponseSchema: GenMessage<DeleteRoomResponse> = /*@__PUR
  */
 export type RoomSample = Message<"raftchat.admin.v1.RoomSample"> & {
   /**
+   * The number of all these rooms.
+   *
    * @generated from field: uint32 count = 1;
    */
   count: number;
@@ -1145,18 +1148,24 @@ export type PreviewChangeRequest = Message<"raftchat.admin.v1.PreviewChangeReque
    */
   change: {
     /**
+     * It can delete the room, change its owner, and end invitations.
+     *
      * @generated from field: raftchat.admin.v1.SetRoleRequest set_role = 1;
      */
     value: SetRoleRequest;
     case: "setRole";
   } | {
     /**
+     * The end of a hold can expire messages, and delete a room with a lifetime.
+     *
      * @generated from field: raftchat.admin.v1.SetRecordKeepingRequest set_record_keeping = 2;
      */
     value: SetRecordKeepingRequest;
     case: "setRecordKeeping";
   } | {
     /**
+     * It always deletes the room, and with it any record.
+     *
      * @generated from field: raftchat.admin.v1.DeleteRoomRequest delete_room = 3;
      */
     value: DeleteRoomRequest;
@@ -1852,6 +1861,9 @@ export const AdminService: GenService<{
    *   - NO_SUCH_ROOM, NO_SUCH_USER (NOT_FOUND).
    *   - DIRECT_ROOM (FAILED_PRECONDITION) in a direct room, except for the mute of
    *     one of its users.
+   *   - NOT_ALLOWED (PERMISSION_DENIED) for a ban that would take a room from its
+   *     owner, or delete a private room with its last member. Mute that user, or
+   *     call SetRole, which has a preview.
    *   - OPERATION_TOO_OLD (FAILED_PRECONDITION) as for RoomService.Restrict.
    *
    * Retry: safe.

@@ -210,9 +210,9 @@ export type EnsureRoomRequest = Message<"raftchat.admin.v1.EnsureRoomRequest"> &
 
   /**
    * The cluster deletes the room when it and its threads have had no message
-   * for this time, counted from this call at the earliest. It is at least a
-   * minute, and the deletion can be a minute late. 0 keeps the room. If the
-   * field is not set, the room keeps its value.
+   * for this time. It counts from this call at the earliest, unless the call
+   * changes nothing. It is at least a minute, and the deletion can be a minute
+   * late. 0 keeps the room. If the field is not set, the room keeps its value.
    *
    * A legal hold defers the deletion, sinks still receive all messages, and
    * reports keep their copies. After 30 more days, the cluster forgets who was
@@ -1076,8 +1076,8 @@ export type ImportedMembership = Message<"raftchat.admin.v1.ImportedMembership">
 
   /**
    * The user's mute in the room, in a membership without a role. Only end_time,
-   * reason, create_time and restricted_by count. It also applies to a room with
-   * new messages.
+   * reason, create_time, moderator and restricted_by count, and the reason of a
+   * deleted moderator is dropped. It also applies to a room with new messages.
    *
    * @generated from field: raftchat.v1.Restriction mute = 70;
    */
