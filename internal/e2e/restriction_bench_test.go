@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"example.com/chat/internal/base/sysinfo"
 	"example.com/chat/internal/dev/must"
 	"example.com/chat/rpc/admin"
 	"example.com/chat/rpc/adminpb"
@@ -58,18 +59,26 @@ func BenchmarkModeration(b *testing.B) {
 			},
 		} {
 			b.Run(fmt.Sprintf("%s/Go/%d", call.name, size), func(b *testing.B) {
-				for b.Loop() {
-					call.inGo()
-				}
+				repeatWithCPUTime(b, call.inGo)
 			})
 			b.Run(fmt.Sprintf("%s/HTTP/%d", call.name, size), func(b *testing.B) {
-				for b.Loop() {
+				repeatWithCPUTime(b, func() {
 					if response := postAsHost(handler, call.method, call.body); strings.Contains(response, `"code"`) {
 						b.Fatal(response)
 					}
-				}
+				})
 			})
 		}
 		node.Stop()
 	}
+}
+
+// repeatWithCPUTime runs the loop of a benchmark, and reports the CPU time of the
+// process for each call.
+func repeatWithCPUTime(b *testing.B, call func()) {
+	start := sysinfo.CPUTime()
+	for b.Loop() {
+		call()
+	}
+	b.ReportMetric(float64(sysinfo.CPUTime()-start)/float64(b.N), "cpu-ns/op")
 }

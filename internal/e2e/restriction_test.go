@@ -142,6 +142,8 @@ func TestRestrictions_RestoreAndMove(t *testing.T) {
 			expectRestriction(t, sayInWorld(ctx, c.Client("ann", n)), client.ErrMuted, global)
 			expectRestriction(t, sayInWorld(ctx, c.Client("cheat", n)), client.ErrAccountDisabled, lockout)
 			assert.Equal(t, 4, len(must.Get(n.Admin().ListRestrictions(ctx, &adminpb.ListRestrictionsRequest{})).Restrictions))
+			ofEve := must.Get(n.Admin().ListRestrictions(ctx, &adminpb.ListRestrictionsRequest{User: "eve"}))
+			assert.Equal(t, "mod", ofEve.Restrictions[0].Moderator)
 			assert.Equal(t, 3*time.Minute, must.Get(n.Admin().RoomByKey(ctx, "match")).DeleteAfter)
 		}
 

@@ -64,6 +64,7 @@ func checkWaitingMessages(t *testing.T, ann, bob *client.Client, room string, ha
 	sent, canceled := ann.NewOperationID(), ann.NewOperationID()
 	must.Do(send(sent))
 	assert.Equal(t, hasLevel, must.Get(ann.Room(ctx, room)).Unread == 1)
+	assert.Equal(t, hasLevel, must.Get(bob.Messages(ctx, room, 2))[0].KeepsReadMarker)
 
 	found := &chatpb.GetOperationResponse{}
 	must.Do(ann.Invoke(ctx, chatpb.AccountService_GetOperation_FullMethodName, &chatpb.GetOperationRequest{Id: canceled}, found))

@@ -111,7 +111,7 @@ func TestExpectation_Random(t *testing.T) {
 		h := newHarness(t)
 		g := statetest.NewGenerator(seed)
 		confirmed := 0
-		for range 2000 {
+		for step := 0; step < 2000 || (confirmed == 0 && step < 20_000); step++ {
 			account, session, payload := g.Next()
 			c := h.newCommand(Actor{account, session}, h.newULID(), payload)
 			switch payload.(type) {
