@@ -38,7 +38,18 @@ func startScriptTest(t *testing.T, env ...string) *scriptTest {
 	s := &scriptTest{T: t, addr: "localhost:" + port, dir: t.TempDir(), codes: map[string]map[int]bool{}}
 	startProcessWithEnv(t, io.Discard, env, "--id", "one", "--port", port, "--data-dir", filepath.Join(s.dir, "one"))
 	dial(t, s.addr)
-	return s
+
+	// A command waits only five seconds for the first election.
+	args := []string{"admin", "get-settings", "--servers", s.addr, "--secret-file", filepath.Join(s.dir, config.SecretName)}
+	for start := time.Now(); ; {
+		err := run(t.Context(), args, nil, io.Discard, io.Discard)
+		if err == nil {
+			return s
+		}
+		if time.Since(start) > waitTimeout {
+			t.Fatal(err)
+		}
+	}
 }
 
 // want runs a command line, in which DIR stands for the test's directory. All
@@ -174,7 +185,6 @@ func TestTools_Mistakes(t *testing.T) {
 		"admin delete-account ada":                                   "another owner or none: lobby\n.*last member.*: diary",
 		"admin delete-messages #lobby --sender ada --max-age 1h":     "ada: hello.*that ada has sent since",
 		"admin delete-messages everywhere --sender ada --max-age 1h": "in 3 rooms",
-		"admin set-role " + private + " ada banned --for 1h":         "deletes this private room",
 		"admin ensure-room team --delete-after 1h --retention 1d":    "older than 1d.*no message for 1h",
 		"admin delete-account ada --json":                            `"done":false`,
 		"admin delete-room " + lobby:                                 `#lobby \(` + lobby + `, 1 member, 1 message\)`,
@@ -190,6 +200,8 @@ func TestTools_Mistakes(t *testing.T) {
 	}
 	s.want(0, "admin get-settings", "retention +no limit.*guests-allowed +false")
 	s.want(0, "admin list-rooms", `1 +1 +- +#lobby\n.* 1 +0 +- +#diary\n.* 2 +1 +- +key=team\n`)
+
+	s.want(1, "admin set-role "+private+" ada banned --for 1h --yes", "would delete this room")
 
 	// A wrong name does not delay the lockout of the others.
 	s.want(1, "admin remove-members key=team nobody ben", `done only for ben: no such user: "nobody"`)

@@ -3,7 +3,6 @@ package ctl
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -11,7 +10,6 @@ import (
 	"example.com/chat/examples/internal/config"
 	"example.com/chat/rpc/adminpb"
 	"example.com/chat/rpc/chatpb"
-	"example.com/chat/rpc/client"
 )
 
 // deletedUser replaces the name of a user whose account is deleted.
@@ -61,15 +59,15 @@ func setRole(ctx context.Context, c *call) error {
 	if err != nil {
 		return err
 	}
-	if old == roleOfNoAccount && role == roleNone {
+	switch {
+	case old == roleOfNoAccount && role == roleNone:
 		return unknownUsersError([]string{user})
+	case c.hasTerms():
+		return banWithTerms(ctx, c, room.Id, user, old)
 	}
 
 	req := &adminpb.SetRoleRequest{RoomId: room.Id, User: user, Role: role}
 	preview, err := previewChange(ctx, c, req)
-	if errors.Is(err, client.ErrNoSuchUser) && c.hasTerms() { // Restrict can create the account
-		err = nil
-	}
 	if err != nil {
 		return err
 	}
@@ -85,16 +83,10 @@ func setRole(ctx context.Context, c *call) error {
 		}
 	}
 
-	notes := describeSideEffects(preview)
-	if c.hasTerms() {
-		var ban *chatpb.Restriction
-		ban, err = restrict(ctx, c, room.Id, user, kindBan)
-		notes = append(notes, describeRestriction(ban))
-	} else {
-		req.Expected = c.expectation(preview)
-		_, err = c.cluster.SetRole(ctx, req)
-	}
+	req.Expected = c.expectation(preview)
+	_, err = c.cluster.SetRole(ctx, req)
 
+	notes := describeSideEffects(preview)
 	switch {
 	case err != nil:
 	case old == roleOfNoAccount && role == roleBanned:
@@ -103,12 +95,22 @@ func setRole(ctx context.Context, c *call) error {
 		c.noteNewAccount(user)
 	case role == roleNone && old <= roleNone:
 		notes = append(notes, describeNonMember(user, old))
-	case role == old && role == roleBanned && !c.hasTerms():
+	case role == old && role == roleBanned:
 		notes = append(notes, user+" already had this role", "the ban lasts until it is lifted")
-	case role == old && !c.hasTerms():
+	case role == old:
 		notes = append(notes, user+" already had this role")
 	}
 	return c.printDone(err, notes...)
+}
+
+// banWithTerms needs no confirmation, because the node rejects a ban with an end or
+// a reason if it would delete the room, or take the room from its owner.
+func banWithTerms(ctx context.Context, c *call, room, user string, old chatpb.MemberRole) error {
+	ban, err := restrict(ctx, c, room, user, kindBan)
+	if err == nil && old == roleOfNoAccount {
+		err = accountSearch{name: user}.lockoutError("banned")
+	}
+	return c.printDone(err, describeRestriction(ban))
 }
 
 // removeMembers needs a confirmation unless the room is named by its key, because
