@@ -1,5 +1,4 @@
 import { MemberRole, RoomKind, type Room, type Rules, type Settings } from "chat-client";
-import { newest } from "../widgets/confirm.ts";
 import { ask, type Field } from "../widgets/dialog.ts";
 import { applyChange } from "../widgets/roomchange.ts";
 import { formatDuration, t, type Strings } from "../core/locale.ts";
@@ -10,6 +9,9 @@ const { READER, MEMBER, MODERATOR, OWNER, NOBODY } = MemberRole;
 const minute = 60;
 const hour = 3600;
 const day = 86400;
+
+/** newest lets a read see the changes of all users and devices. */
+const newest = { headers: { "Chat-Consistency": "linearizable" } };
 
 type Duration = { seconds: bigint } | undefined;
 type Option = [value: string, label: string];
