@@ -26,9 +26,10 @@ func TestInbox(t *testing.T) {
 	s := sharedSite(t)
 	ann := s.newUser("ann")
 	ben := s.newUser("ben")
-	oldest := s.newKeyRoom("Oldest", ann, ben)
+	colleague := s.newUser("cleo")
+	oldest := s.newKeyRoom("Oldest", ann, ben, colleague) // It would stay for ann if she had taken part.
 	oldest.setData("mine")
-	root := ann.send(oldest, "How can I help?")
+	root := colleague.sendDraft(client.ToRoom(oldest.ID), client.Draft{Text: "How can I help?", Silent: true})
 	ben.send(oldest, "a question")
 	for range 55 {
 		s.newKeyRoom("newer", ann)
@@ -44,7 +45,7 @@ func TestInbox(t *testing.T) {
 		tab.waitFor(`$("#mine").count === %d && $("#all").count === %d`, mine, all)
 	}
 	counts(1, 2)
-	ben.sendDraft(client.ToThread(oldest.ID, root), client.Draft{Text: "in a thread"})
+	ben.sendDraft(client.ToThread(oldest.ID, root), client.Draft{Text: "in a thread", Mentions: []string{ann.name}})
 	counts(2, 3)
 
 	tab.run(`for (const tag of ["chat-room-list", "chat-popup"])
