@@ -8,7 +8,7 @@ import (
 )
 
 // exposedHeaders are the response headers that pages of other origins may read.
-const exposedHeaders = "Chat-Index, Grpc-Status, Grpc-Message, Grpc-Status-Details-Bin, " +
+const exposedHeaders = "Chat-Cursor, Chat-Index, Grpc-Status, Grpc-Message, Grpc-Status-Details-Bin, " +
 	"Content-Disposition, Content-Range, ETag"
 
 // These are media types of HTML forms.

@@ -3,11 +3,9 @@ package handler
 import (
 	"context"
 	"fmt"
-	"strconv"
 	"time"
 
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/metadata"
 	"google.golang.org/protobuf/proto"
 
 	"example.com/chat/internal/base/grpccodec"
@@ -68,6 +66,7 @@ func (s *Service) wrapUnary(service string, desc grpc.MethodDesc, w wrappingRegi
 			}
 			markAuthenticated(ctx)
 
+			position := s.cursorBeforeRead(info.FullMethod)
 			err = s.runWithRecover(info.FullMethod, func() (err error) { // a panic has an audit line too
 				resp, err = s.runUnary(ctx, info.FullMethod, req, handle)
 				return err
@@ -78,7 +77,7 @@ func (s *Service) wrapUnary(service string, desc grpc.MethodDesc, w wrappingRegi
 				return s.retryIfHostUser(ctx, err)
 			}
 
-			s.sendIndex(ctx)
+			s.sendPosition(ctx, position)
 			return nil
 		})
 		return resp, err
@@ -121,15 +120,6 @@ func (s *Service) wrapUnary(service string, desc grpc.MethodDesc, w wrappingRegi
 	}
 
 	return grpc.MethodDesc{MethodName: desc.MethodName, Handler: handler}
-}
-
-// sendIndex tells the client which log entry a later call needs to see the
-// result of this one. An interceptor may have sent the header already.
-func (s *Service) sendIndex(ctx context.Context) {
-	md := metadata.Pairs(indexKey, strconv.FormatUint(s.options.Replica.Applied(), 10))
-	if err := grpc.SetHeader(ctx, md); err != nil {
-		_ = grpc.SetTrailer(ctx, md) // a call that has succeeded must not fail on its metadata
-	}
 }
 
 // startSpan begins the span of a unary call. The methods that clients poll for

@@ -1530,6 +1530,10 @@ export const OperationOutcomeSchema: GenEnum<OperationOutcome> = /*@__PURE__*/
  * If the node has to wait for more than ten seconds, the call fails with
  * NO_LEADER.
  *
+ * The response to a read has the header "chat-cursor", except on a socket. It
+ * includes all events up to that cursor. So a client can make several reads at
+ * the same time, and misses no change if it subscribes at the oldest cursor.
+ *
  * Restores: A restore starts a new cluster, in which new messages can get the
  * sequence numbers of lost ones. A call whose operation ID is from before the
  * start of that cluster does not reach such a message, and fails with
