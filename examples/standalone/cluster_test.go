@@ -209,6 +209,9 @@ func TestTools_Cluster(t *testing.T) {
 		t.Errorf("remove: %v\n%s", err, out)
 	}
 	<-removed
+	if out, err := c.run("remove", "three", "--yes"); err != nil || !strings.Contains(out, "done") {
+		t.Errorf("a repeated removal: %v\n%s", err, out)
+	}
 	status, page := checkWebTLS(t, c.addrs[2], cert)
 	if status != http.StatusServiceUnavailable || !strings.Contains(page, "three was removed") {
 		t.Errorf("the page of a removed node: status %d\n%s", status, page)

@@ -274,6 +274,11 @@ func TestTools_Repeated(t *testing.T) {
 	s.want(0, "admin delete-account ben --erase --yes", "ben was already deleted")
 	s.want(0, "admin release-name ben", "^done\n$")
 	s.want(0, "admin release-name ben", "already released")
+	must.Get(ada.UpdateRoom(t.Context(), lobby, client.RoomUpdate{Name: new("hall")}))
+	s.want(1, "admin delete-room #lobby --yes", "no such room")
+	s.want(0, "admin delete-room #hall --yes", "done\n$")
+	s.want(0, "admin delete-room #Hall --yes", "#Hall was already deleted")
+	s.want(0, "admin delete-room "+lobby, lobby+" was already deleted")
 	s.want(0, "admin delete-room key=team --yes", "done\n$")
 	s.want(0, "admin delete-room key=team --yes", "key=team: it was already deleted")
 }

@@ -114,6 +114,19 @@ func (v *View) managedRoomOf(account, id uint64) (r Room, isListed bool) {
 // HasRoom reports whether a room exists, and is neither deleted nor a thread.
 func (v *View) HasRoom(room uint64) (bool, error) { return isManaged(v.room(room)), v.err }
 
+// IsDeletedRoom reports whether a room was deleted, and is not yet forgotten.
+func (v *View) IsDeletedRoom(room uint64) (bool, error) {
+	rec := v.room(room)
+	return rec.GetDeleteTimeMs() != 0 && rec.Kind != Thread, v.err
+}
+
+// IsDeletedRoomName reports whether a deleted public room holds a name. A renamed
+// room holds its former name, too, but then somebody pays for that.
+func (v *View) IsDeletedRoomName(skeleton string) (bool, error) {
+	rec := v.skeleton(roomSkeletonHash("", skeleton))
+	return rec.DeleteTimeMs != nil && rec.Payer == 0, v.err
+}
+
 // DeletionPreview is what [AdminDeleteAccount] would find for a name.
 type DeletionPreview struct {
 	IsDeleted  bool // a deleted account holds the name

@@ -1289,6 +1289,9 @@ type ListRoomsResponse struct {
 	// that depend on a user are never set.
 	Rooms         []*chatpb.Room `protobuf:"bytes,1,rep,name=rooms,proto3" json:"rooms,omitempty"`
 	NextPageToken string         `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
+	// Whether the pattern is the ID of a deleted room, or the name of a public room
+	// that was deleted in the last 30 days. Only set on the first page.
+	Deleted       bool `protobuf:"varint,60,opt,name=deleted,proto3" json:"deleted,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1335,6 +1338,13 @@ func (x *ListRoomsResponse) GetNextPageToken() string {
 		return x.NextPageToken
 	}
 	return ""
+}
+
+func (x *ListRoomsResponse) GetDeleted() bool {
+	if x != nil {
+		return x.Deleted
+	}
+	return false
 }
 
 type ListMembersRequest struct {
@@ -3167,10 +3177,11 @@ const file_raftchat_admin_v1_admin_proto_rawDesc = "" +
 	"page_token\x18\x03 \x01(\tR\tpageToken\x12\x12\n" +
 	"\x04user\x18\x04 \x01(\tR\x04user\x12\x1d\n" +
 	"\n" +
-	"legal_hold\x18\x05 \x01(\bR\tlegalHold\"d\n" +
+	"legal_hold\x18\x05 \x01(\bR\tlegalHold\"~\n" +
 	"\x11ListRoomsResponse\x12'\n" +
 	"\x05rooms\x18\x01 \x03(\v2\x11.raftchat.v1.RoomR\x05rooms\x12&\n" +
-	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\x96\x01\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x12\x18\n" +
+	"\adeleted\x18< \x01(\bR\adeleted\"\x96\x01\n" +
 	"\x12ListMembersRequest\x12\x17\n" +
 	"\aroom_id\x18\x01 \x01(\tR\x06roomId\x12\x1b\n" +
 	"\tpage_size\x18\x02 \x01(\x05R\bpageSize\x12\x1d\n" +

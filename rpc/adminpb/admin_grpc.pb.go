@@ -170,7 +170,9 @@ type AdminServiceClient interface {
 	ReleaseName(ctx context.Context, in *ReleaseNameRequest, opts ...grpc.CallOption) (*ReleaseNameResponse, error)
 	// ListRooms lists all rooms, or the rooms of one user, oldest first. Both
 	// lists include direct rooms. The rooms whose ID, whole key, name or display
-	// name is the pattern come before the other matches.
+	// name is the pattern come before the other matches. The ID of a thread finds
+	// its room. A direct room matches by the names of its users, among the first
+	// 20,000 rooms of the first 100 users that match.
 	//
 	// Reasons: NO_SUCH_USER (NOT_FOUND).
 	ListRooms(ctx context.Context, in *ListRoomsRequest, opts ...grpc.CallOption) (*ListRoomsResponse, error)
@@ -657,7 +659,9 @@ type AdminServiceServer interface {
 	ReleaseName(context.Context, *ReleaseNameRequest) (*ReleaseNameResponse, error)
 	// ListRooms lists all rooms, or the rooms of one user, oldest first. Both
 	// lists include direct rooms. The rooms whose ID, whole key, name or display
-	// name is the pattern come before the other matches.
+	// name is the pattern come before the other matches. The ID of a thread finds
+	// its room. A direct room matches by the names of its users, among the first
+	// 20,000 rooms of the first 100 users that match.
 	//
 	// Reasons: NO_SUCH_USER (NOT_FOUND).
 	ListRooms(context.Context, *ListRoomsRequest) (*ListRoomsResponse, error)

@@ -63,8 +63,7 @@ type ClusterServiceClient interface {
 	//   - QUORUM_AT_RISK (FAILED_PRECONDITION) if most of the remaining voters
 	//     would not respond.
 	//
-	// Retry: harmless, but a retry fails with NO_SUCH_SERVER once the removal is
-	// complete.
+	// Retry: safe. The last 1,000 removed servers need no steps, and are no error.
 	RemoveServers(ctx context.Context, in *RemoveServersRequest, opts ...grpc.CallOption) (*RemoveServersResponse, error)
 	// KeepServers cancels the removal of servers. A server that was already
 	// removed may then join again with its data.
@@ -204,8 +203,7 @@ type ClusterServiceServer interface {
 	//   - QUORUM_AT_RISK (FAILED_PRECONDITION) if most of the remaining voters
 	//     would not respond.
 	//
-	// Retry: harmless, but a retry fails with NO_SUCH_SERVER once the removal is
-	// complete.
+	// Retry: safe. The last 1,000 removed servers need no steps, and are no error.
 	RemoveServers(context.Context, *RemoveServersRequest) (*RemoveServersResponse, error)
 	// KeepServers cancels the removal of servers. A server that was already
 	// removed may then join again with its data.

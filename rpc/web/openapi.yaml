@@ -2453,7 +2453,9 @@ paths:
       summary: |-
         ListRooms lists all rooms, or the rooms of one user, oldest first. Both
         lists include direct rooms. The rooms whose ID, whole key, name or display
-        name is the pattern come before the other matches.
+        name is the pattern come before the other matches. The ID of a thread finds
+        its room. A direct room matches by the names of its users, among the first
+        20,000 rooms of the first 100 users that match.
       description: 'Reasons: NO_SUCH_USER (NOT_FOUND).'
       operationId: AdminService_ListRooms
       responses:
@@ -7208,6 +7210,11 @@ definitions:
           that depend on a user are never set.
       nextPageToken:
         type: string
+      deleted:
+        type: boolean
+        description: |-
+          Whether the pattern is the ID of a deleted room, or the name of a public room
+          that was deleted in the last 30 days. Only set on the first page.
   admin.v1.PreviewChangeRequest:
     type: object
     properties:

@@ -95,7 +95,7 @@ func describeRoomAndSize(r *chatpb.Room) string {
 func deleteRoom(ctx context.Context, c *call) error {
 	room, err := findRoom(ctx, c, c.arguments[0])
 	if errors.Is(err, client.ErrNoSuchRoom) {
-		return explainMissingRoom(c, err)
+		return explainMissingRoom(ctx, c, err)
 	}
 	if err != nil {
 		return err
@@ -124,10 +124,18 @@ func deleteRoom(ctx context.Context, c *call) error {
 
 // explainMissingRoom lets a repeated deletion succeed. The cluster forgets the key
 // of a deleted room, so the output must do for a misspelled key, too.
-func explainMissingRoom(c *call, notFound error) error {
+func explainMissingRoom(ctx context.Context, c *call, notFound error) error {
 	argument := c.arguments[0]
-	if c.yes && strings.HasPrefix(argument, keyMark) {
+	switch isKey := strings.HasPrefix(argument, keyMark); {
+	case isKey && c.yes:
 		return c.printDone(nil, "there is no room "+argument+": it was already deleted, or its key is misspelled")
+	case isKey:
+		return notFound
 	}
-	return notFound
+
+	resp, err := c.cluster.ListRooms(ctx, &adminpb.ListRoomsRequest{Pattern: strings.TrimPrefix(argument, "#"), PageSize: 1})
+	if !resp.GetDeleted() {
+		return cmp.Or(err, notFound)
+	}
+	return c.printDone(nil, "the room "+argument+" was already deleted")
 }

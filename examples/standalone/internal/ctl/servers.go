@@ -10,7 +10,6 @@ import (
 
 	"example.com/chat/examples/internal/cli"
 	"example.com/chat/membership/cluster"
-	"example.com/chat/rpc/admin"
 	"example.com/chat/rpc/client"
 )
 
@@ -65,11 +64,17 @@ type stepObject struct {
 // prints each step again when it is completed.
 func (c *call) remove(ctx context.Context, ids []string) error {
 	steps, err := c.cluster.PlanRemoval(ctx, ids...)
-	if errors.Is(err, admin.ErrNoSuchServer) {
-		return fmt.Errorf("%w; it was removed already, or its name is wrong", err)
-	}
 	if err != nil {
 		return err
+	}
+
+	for _, id := range ids {
+		if !slices.ContainsFunc(steps, func(s cluster.Step) bool { return s.Server == id }) {
+			c.note("%s was already removed", id)
+		}
+	}
+	if len(steps) == 0 {
+		return c.printDone(nil)
 	}
 
 	for i, s := range steps {

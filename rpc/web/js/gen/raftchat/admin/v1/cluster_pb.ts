@@ -738,8 +738,7 @@ export const ClusterService: GenService<{
    *   - QUORUM_AT_RISK (FAILED_PRECONDITION) if most of the remaining voters
    *     would not respond.
    *
-   * Retry: harmless, but a retry fails with NO_SUCH_SERVER once the removal is
-   * complete.
+   * Retry: safe. The last 1,000 removed servers need no steps, and are no error.
    *
    * @generated from rpc raftchat.admin.v1.ClusterService.RemoveServers
    */
