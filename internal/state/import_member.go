@@ -140,6 +140,12 @@ func (im *importer) restoreMarker(room *conversation, account uint64, m *fsmpb.M
 	case !c.Archived && m.Archived && room.rec.ArchivedForAll:
 		im.restore(room.id, room.rec, account, m)
 		im.put(roomKey(room.id), room.rec)
+
+		own := &access{account: account, room: room.id, rec: room.rec, member: m}
+		if im.batch.meta.Level >= 4 && im.hasUnread(own) { // see archiveForAll
+			m.ArchivesWhenRead = true
+			im.put(memberKey(account, room.id), m)
+		}
 	}
 }
 

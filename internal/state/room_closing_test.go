@@ -73,6 +73,25 @@ func TestArchiveForAll_OwnReply(t *testing.T) {
 	h.checkActive(buyer)
 }
 
+// TestArchiveForAll_Imported: after a move, a closed case still leaves the list of
+// a member who reads its last answer.
+func TestArchiveForAll_Imported(t *testing.T) {
+	atLevels(t, 4, func(h *harness, hasLevel bool) {
+		buyer := h.addUser("buyer")
+		room := h.mustApply(Actor{}, &ImportMessages{
+			RoomKey:     "k",
+			Details:     &ImportedDetails{Archived: true},
+			Users:       []*ImportedUser{{Name: "buyer"}, {Name: "seller"}},
+			Messages:    []*ImportedMessage{{Key: 1, Sender: 1, TimeMs: h.nowMS, Text: "answer"}},
+			Memberships: []*ImportedMembership{{Role: RoleMember, FirstUnread: 1}},
+		}).Room
+		h.checkActive(buyer, room)
+
+		h.mustApply(buyer, &MarkRead{Room: room, Seq: 1})
+		assert.Equal(h.t, hasLevel, h.newView().member(buyer.Account, room).Archived)
+	})
+}
+
 // TestClosing_KeepsAcquaintances: those who have seen each other still do after the
 // rules have closed their room. Later members see neither them nor each other.
 func TestClosing_KeepsAcquaintances(t *testing.T) {
