@@ -199,3 +199,22 @@ func (a Account) DisabledError() error {
 	}
 	return Err(rejection)
 }
+
+// ExplainBan adds an account's ban to an error that denies it a room, which is
+// named by its ID or its key. A private room stays hidden unless the ban has a
+// record, whose event has already told the account.
+func (v *View) ExplainBan(err error, account, room uint64, key string) error {
+	if key != "" {
+		room = v.readID(keyedRoomKey(key))
+	}
+	rec := v.room(room)
+	if !isManaged(rec) || v.member(account, room).GetRole() != RoleBanned {
+		return err
+	}
+
+	own := v.describeOwn(RestrictionID{room, Ban, account})
+	if own.Kind == 0 && rec.Kind != PublicRoom {
+		return err
+	}
+	return newRestrictionError(err, &fsmpb.RestrictionNotice{Room: room, EndTimeMs: own.EndTimeMS, Reason: own.Reason})
+}

@@ -101,15 +101,19 @@ func (s roomService) GetRoom(ctx context.Context, r *chatpb.GetRoomRequest) (*ch
 			id, err = v.RoomByKey(account, r.RoomKey)
 		}
 		if err != nil {
-			return err
+			return v.ExplainBan(err, account, id, r.RoomKey)
 		}
 
 		room, err := v.VisibleRoom(account, id)
 		if err == nil && room.Role < state.RoleInvited {
 			err = chaterr.ErrNotMember
 		}
+		if err != nil {
+			return v.ExplainBan(err, account, id, "")
+		}
+
 		resp.Room = s.newProfileReader(v).toRoom(room.WithSight(s.callerSight(ctx)))
-		return err
+		return nil
 	})
 	return resp, err
 }
