@@ -14,6 +14,7 @@ test("a long list of rooms begins with small pages, and needs few calls", async 
     return { rooms: all.slice(Number(pageToken), end), nextPageToken: end < all.length ? String(end) : "" };
   };
   const store = { rooms: [], threads: [], watched: [], get() {}, notify() {}, setRoom: (r) => store.rooms.push(r) };
+  store.selectThreads = () => [];
 
   const { signal } = new AbortController();
   const loader = new RoomLoader({ rooms: { listRooms } }, store, new TaskQueue(signal), { pageSize: 50 });

@@ -7,44 +7,30 @@ import type { RoomStore } from "./roomstore.ts";
 const maxDelay = 24 * 3600_000;
 
 /**
- * Badge counts the unread messages of all active rooms of a Mirror.
+ * createBadge returns a function that counts the unread messages of all active rooms of a Mirror.
  *
  * It adds up the loaded rooms, so it counts only what a list can show. Until it is
  * full, it loads the other rooms that would count. Later news needs no call,
  * because the mirror loads each room that has an event.
  */
-export class Badge {
-  #store: RoomStore;
-  #rooms: RoomLoader;
-  #signal: AbortSignal;
-  #muteTimer?: ReturnType<typeof setTimeout>;
+export function createBadge(store: RoomStore, rooms: RoomLoader, signal: AbortSignal): () => number {
+  let muteTimer: ReturnType<typeof setTimeout> | undefined; // No event reports the end of a mute.
+  signal.addEventListener("abort", () => clearTimeout(muteTimer));
 
-  constructor(store: RoomStore, rooms: RoomLoader, signal: AbortSignal) {
-    this.#store = store;
-    this.#rooms = rooms;
-    this.#signal = signal;
-    signal.addEventListener("abort", () => clearTimeout(this.#muteTimer));
-  }
-
-  count(): number {
+  return () => {
     let count = 0n;
-    for (const { room } of this.#store.rooms) count += countNotifying(room);
-    for (const { room } of this.#store.threads) {
-      const parent = this.#store.get(room.threadRoot!.roomId);
+    for (const { room } of store.rooms) count += countNotifying(room);
+    for (const { room } of store.threads) {
+      const parent = store.get(room.threadRoot!.roomId);
       if (parent) count += countNotifying(room, parent.room);
     }
 
-    if (!this.#signal.aborted) {
-      this.#watchMutes();
-      if (count < maxUnread) this.#rooms.loadUnread();
+    if (!signal.aborted) {
+      const next = store.rooms.reduce((ms, { room }) => Math.min(ms, muteTimeLeft(room) || ms), Infinity);
+      clearTimeout(muteTimer);
+      if (next < Infinity) muteTimer = setTimeout(() => store.notify(), Math.min(next, maxDelay));
+      if (count < maxUnread) rooms.loadUnread();
     }
     return Number(count < maxUnread ? count : maxUnread);
-  }
-
-  /** No event reports the end of a mute. */
-  #watchMutes() {
-    const next = this.#store.rooms.reduce((ms, { room }) => Math.min(ms, muteTimeLeft(room) || ms), Infinity);
-    clearTimeout(this.#muteTimer);
-    if (next < Infinity) this.#muteTimer = setTimeout(() => this.#store.notify(), Math.min(next, maxDelay));
-  }
+  };
 }

@@ -16,19 +16,22 @@ const maxOmitted = 5000;
 /** SeqRange has the bounds of a read, which are exclusive. */
 export type SeqRange = { beforeSeq?: bigint; afterSeq?: bigint };
 
+/** listPages makes a call for each page of a list. */
+export async function listPages<P extends { nextPageToken: string }>(call: (pageToken: string) => Promise<P>) {
+  const pages = [await call("")];
+  while (pages.at(-1)!.nextPageToken) pages.push(await call(pages.at(-1)!.nextPageToken));
+  return pages;
+}
+
 /**
  * listThreads returns the threads that the user follows in a room. If roomId is
  * empty, it returns the followed threads of all rooms.
  */
 export async function listThreads(client: Client, roomId: string): Promise<Room[]> {
-  const threads: Room[] = [];
-  let pageToken = "";
-  do {
-    const page = await client.rooms.listThreads({ roomId, onlyFollowed: true, pageSize, pageToken });
-    threads.push(...page.threads);
-    pageToken = page.nextPageToken;
-  } while (pageToken);
-  return threads;
+  const pages = await listPages((pageToken) =>
+    client.rooms.listThreads({ roomId, onlyFollowed: true, pageSize, pageToken }),
+  );
+  return pages.flatMap((page) => page.threads);
 }
 
 /**

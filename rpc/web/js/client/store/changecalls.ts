@@ -11,7 +11,7 @@ import { atCheckpoint } from "../transport/checkpoint.ts";
 import { describePin, describeSettings, expireMute } from "./changes.ts";
 import type { Base, Change, Edit, MessageChange, SettingsChange, Withdrawal } from "./changes.ts";
 import type { Journal } from "./journal.ts";
-import type { UploadFunction } from "./outboxfiles.ts";
+import type { MirrorOptions } from "./mirroroptions.ts";
 import type { StoredOperation } from "./storedoperation.ts";
 import type { TaskQueue } from "./tasks.ts";
 
@@ -21,7 +21,7 @@ export interface Sender {
   journal: Journal<StoredOperation>;
   signal: AbortSignal;
   tasks: TaskQueue;
-  upload?: UploadFunction;
+  upload?: MirrorOptions["upload"];
   completeText?: (text: string) => Promise<string>;
 
   /** onRoom receives a room that a call has returned, in the task of that call. */

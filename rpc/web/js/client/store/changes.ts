@@ -122,12 +122,8 @@ export function previewRoom(r: MirroredRoom, c: Change | Withdrawal): MirroredRo
   if (c.kind === "withdraw") return r;
   if (c.kind === "settings") {
     if (c.roomId !== r.room.id) return r;
-    const notificationSettings = {
-      ...create(NotificationSettingsSchema),
-      ...r.room.notificationSettings,
-      ...c.settings,
-    };
-    return { ...r, room: { ...r.room, notificationSettings } };
+    const old = r.room.notificationSettings ?? create(NotificationSettingsSchema);
+    return { ...r, room: { ...r.room, notificationSettings: { ...old, ...c.settings } } };
   }
 
   const old = findMessage(r, c);

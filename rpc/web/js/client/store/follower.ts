@@ -213,10 +213,8 @@ export class ClusterFollower {
       case "memberChanged":
         // The list omits the messages that the user cannot read.
         if (kind.value.member?.name === this.#status.user) this.#parts.saved.expire();
-        return this.#parts.roomEvents.apply(event);
-      default:
-        return this.#parts.roomEvents.apply(event);
     }
+    return this.#parts.roomEvents.apply(event);
   }
 
   #applySignal({ kind }: Signal) {
@@ -280,7 +278,6 @@ export class ClusterFollower {
     this.#status.blocked = blocked?.users ?? [];
     this.#parts.typing.removeUsers(this.#status.blocked);
     this.#parts.rooms.setFirstPage(page, threads);
-    this.#parts.rooms.reloadRoots();
     this.#parts.saved.expire();
 
     if (this.#status.state === "loading") {

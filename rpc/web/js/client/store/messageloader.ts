@@ -18,9 +18,7 @@ export class MessageLoader {
   #client: Client;
   #store: RoomStore;
   #tasks: TaskQueue;
-  #outbox: Outbox;
-  #pacer: Pacer;
-  #recent: number; // MirrorOptions.recent
+  #options: { outbox: Outbox; pacer: Pacer; recent: number }; // see MirrorOptions.recent
 
   /** The running calls of loadEarlier and loadLater, by direction and key. */
   #moves = new Map<string, Promise<void>>();
@@ -32,15 +30,13 @@ export class MessageLoader {
     this.#client = client;
     this.#store = store;
     this.#tasks = tasks;
-    this.#outbox = o.outbox;
-    this.#pacer = o.pacer;
-    this.#recent = o.recent;
+    this.#options = o;
   }
 
   loadEarlier(key: string): Promise<void> {
     return this.#moveOnce("earlier", key, async ({ key, messages, complete }) => {
       if (complete) return;
-      const page = await this.#list(key, this.#recent, { beforeSeq: messages[0]?.seq });
+      const page = await this.#list(key, this.#options.recent, { beforeSeq: messages[0]?.seq });
 
       // During the call, the window may have gained a sent message. It may also
       // have lost its oldest ones, and the page would then leave a gap.
@@ -62,21 +58,19 @@ export class MessageLoader {
   loadAround(key: string, seq: bigint): Promise<void> {
     return this.#move(key, async (r) => {
       if (contains(r, seq)) return;
-      return this.#read(r.key, async () => {
-        const [before, after] = await Promise.all([
-          this.#list(r.key, this.#recent, { beforeSeq: seq || 1n }),
-          this.#list(r.key, this.#recent, { afterSeq: seq && seq - 1n }),
-        ]);
-        const window = { messages: before.messages, complete: before.isAll, current: after.isAll };
-        return withMessages(window, after.messages);
-      });
+      const [before, after] = await Promise.all([
+        this.#list(r.key, this.#options.recent, { beforeSeq: seq || 1n }),
+        this.#list(r.key, this.#options.recent, { afterSeq: seq && seq - 1n }),
+      ]);
+      const window = { messages: before.messages, complete: before.isAll, current: after.isAll };
+      return withMessages(window, after.messages);
     });
   }
 
   loadNewest(key: string): Promise<void> {
     const old = this.#store.get(key);
     if (old?.outgoing.length && !old.current) this.#store.publish(key, { messages: [] });
-    return this.#move(key, async (r) => (r.current ? undefined : this.#readNewest(r.key, this.#recent)));
+    return this.#move(key, async (r) => (r.current ? undefined : this.#readNewest(r.key, this.#options.recent)));
   }
 
   /** #moveOnce is #move for a call that each step of scrolling repeats. */
@@ -94,7 +88,7 @@ export class MessageLoader {
       if (!r) return;
 
       this.#store.opened.add(r.key);
-      const window = await read(r);
+      const window = await this.#read(r.key, () => read(r));
       if (!window) return;
 
       this.#store.update(r.key, window);
@@ -108,7 +102,7 @@ export class MessageLoader {
     if (!r || !this.#store.opened.has(key)) return;
 
     this.#store.opened.delete(key);
-    this.#store.update(key, r.current ? keepNewest(r, this.#recent) : { messages: [] });
+    this.#store.update(key, r.current ? keepNewest(r, this.#options.recent) : { messages: [] });
   }
 
   /**
@@ -118,7 +112,7 @@ export class MessageLoader {
   withNewMessage(r: MirroredRoom, m: Message): MessageWindow {
     const fits = !r.messages.length || contains(r, m.seq);
     const all = withMessages(r, fits ? [m] : []);
-    if (!this.#store.opened.has(r.key)) return keepNewest(all, this.#recent);
+    if (!this.#store.opened.has(r.key)) return keepNewest(all, this.#options.recent);
     return fits && m.sender === this.#store.user ? keepNewest(all, windowSize) : keepOldest(all, maxWindowSize);
   }
 
@@ -131,19 +125,15 @@ export class MessageLoader {
     const first = old[0]?.seq ?? room.lastSeq;
     const span = this.#store.opened.has(key) ? Number(room.lastSeq - first) + 1 - countOmitted(old) : 0;
     const window = await this.#read(key, async () => {
+      const empty = { messages: [], complete: false, current };
       const read =
         current && span <= maxWindowSize
-          ? await this.#readNewest(key, Math.max(span, this.#recent))
-          : await this.#readAfter(
-              key,
-              { messages: [], complete: false, current },
-              first - 1n,
-              old.length + this.#recent,
-            );
+          ? await this.#readNewest(key, Math.max(span, this.#options.recent))
+          : await this.#readAfter(key, empty, first - 1n, old.length + this.#options.recent);
 
       const lastKnown = old.at(-1)?.seq ?? 0n;
       const hasOwn = read.messages.some((m) => m.seq > lastKnown && m.sender === this.#store.user);
-      if (hasOwn) await this.#outbox.awaitReceipt(key);
+      if (hasOwn) await this.#options.outbox.awaitReceipt(key);
       return read;
     });
 
@@ -175,7 +165,7 @@ export class MessageLoader {
     };
 
     this.#reloading.add(roomId);
-    this.#pacer.run(roomId, "texts", () => this.#tasks.run(reload));
+    this.#options.pacer.run(roomId, "texts", () => this.#tasks.run(reload));
   }
 
   /** reloadNaming reads the messages that name some users. Call it in a task. */
@@ -203,7 +193,7 @@ export class MessageLoader {
     if (quoted) return this.#store.update(roomId, { quoted: new Map(r.quoted).set(replyTo, quoted) });
 
     // If the call fails, the reply is shown without the quoted text.
-    this.#pacer.run(roomId, "quotes", () => this.#tasks.run(() => this.#loadQuoted(roomId)).catch(() => {}));
+    this.#options.pacer.run(roomId, "quotes", () => this.#tasks.run(() => this.#loadQuoted(roomId)).catch(() => {}));
   }
 
   /**
@@ -220,31 +210,27 @@ export class MessageLoader {
     this.#store.publish(key, { quoted: new Map([...(this.#store.get(key)?.quoted ?? []), ...found]) });
   }
 
-  #readNewest(key: string, limit: number): Promise<MessageWindow> {
-    return this.#read(key, async () => {
-      const { messages, isAll } = await this.#list(key, limit, {});
-      return withMessages({ messages: [], complete: isAll, current: true }, messages);
-    });
+  async #readNewest(key: string, limit: number): Promise<MessageWindow> {
+    const { messages, isAll } = await this.#list(key, limit, {});
+    return withMessages({ messages: [], complete: isAll, current: true }, messages);
   }
 
   /** #readAfter returns a window with the messages that follow a number. */
-  #readAfter(key: string, window: MessageWindow, afterSeq: bigint, limit = this.#recent): Promise<MessageWindow> {
-    return this.#read(key, async () => {
-      const { messages, isAll } = await this.#list(key, limit, { afterSeq });
-      return { ...withMessages(window, messages), current: isAll };
-    });
+  async #readAfter(key: string, window: MessageWindow, afterSeq: bigint, limit = this.#options.recent) {
+    const { messages, isAll } = await this.#list(key, limit, { afterSeq });
+    return { ...withMessages(window, messages), current: isAll };
   }
 
   /**
    * Events wait for a read, but receipts do not. So #read adds a message that
    * was sent during the call.
    */
-  async #read(key: string, call: () => Promise<MessageWindow>): Promise<MessageWindow> {
+  async #read<W extends MessageWindow | undefined>(key: string, call: () => Promise<W>): Promise<W | MessageWindow> {
     const before = this.#store.get(key)?.last;
     const window = await call();
 
     const last = this.#store.get(key)?.last;
-    const isMissing = last && last !== before && window.current && last.seq > (window.messages.at(-1)?.seq ?? 0n);
+    const isMissing = last && last !== before && window?.current && last.seq > (window.messages.at(-1)?.seq ?? 0n);
     return isMissing ? withMessages(window, [last]) : window;
   }
 

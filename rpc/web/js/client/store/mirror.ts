@@ -118,7 +118,7 @@ export class Mirror {
    * RoomService.GetUnreadCount. Reading it adds the rooms that count to {@link rooms}.
    */
   get unread(): number {
-    return this.#parts.badge.count();
+    return this.#parts.countUnread();
   }
 
   /** Whether {@link loadRooms} may find further rooms. */

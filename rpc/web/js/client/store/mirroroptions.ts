@@ -1,5 +1,7 @@
+import type { Attachment } from "../../gen/raftchat/v1/message_pb.ts";
+import type { UploadOptions } from "../api/files.ts";
 import type { MirrorStorage } from "./journalstorage.ts";
-import type { UploadFunction } from "./outboxfiles.ts";
+import type { OutgoingFile } from "./mirroredroom.ts";
 
 /** MirrorOptions configures a Mirror. */
 export interface MirrorOptions {
@@ -42,7 +44,7 @@ export interface MirrorOptions {
    * a retryable error, and if the cluster has lost the upload. So keep the
    * content until the message has left MirroredRoom.outgoing.
    */
-  upload?: UploadFunction;
+  upload?: (file: OutgoingFile, o: UploadOptions) => Promise<Attachment>;
 
   /**
    * The function that finishes the text of an edit, and of a message whose page has

@@ -2,7 +2,7 @@ import type { Client } from "../api/client.ts";
 import type { Message } from "../../gen/raftchat/v1/message_pb.ts";
 import type { Visibility } from "../base/visibility.ts";
 import type { FailoverTransport } from "../transport/transport.ts";
-import { Badge } from "./badge.ts";
+import { createBadge } from "./badge.ts";
 import { MemberMarkers } from "./membermarkers.ts";
 import { MessageLoader } from "./messageloader.ts";
 import type { MirrorOptions } from "./mirroroptions.ts";
@@ -39,7 +39,7 @@ export class MirrorParts {
   readonly outbox: Outbox;
   readonly store: RoomStore;
   readonly pacer: Pacer;
-  readonly badge: Badge;
+  readonly countUnread: () => number;
   readonly typing: TypingTracker;
   readonly profiles: ProfileCache;
   readonly ownMarkers: OwnMarkers;
@@ -82,20 +82,11 @@ export class MirrorParts {
     });
     this.memberMarkers = new MemberMarkers(client, this.store, this.tasks, owner.isBlocked);
 
-    this.messages = new MessageLoader(client, this.store, this.tasks, {
-      outbox: this.outbox,
-      pacer: this.pacer,
-      recent: Math.min(o.recent || 50, windowSize / 2),
-    });
-    this.rooms = new RoomLoader(client, this.store, this.tasks, {
-      messages: this.messages,
-      memberMarkers: this.memberMarkers,
-      ownMarkers: this.ownMarkers,
-      pacer: this.pacer,
-      pageSize: o.rooms || 50,
-      onFailure: owner.onFailure,
-    });
-    this.badge = new Badge(this.store, this.rooms, signal);
-    this.roomEvents = new RoomEvents(this.store, this);
+    const { store, tasks } = this;
+    const recent = Math.min(o.recent || 50, windowSize / 2);
+    this.messages = new MessageLoader(client, store, tasks, { ...this, recent });
+    this.rooms = new RoomLoader(client, store, tasks, { ...this, pageSize: o.rooms || 50, onFailure: owner.onFailure });
+    this.countUnread = createBadge(store, this.rooms, signal);
+    this.roomEvents = new RoomEvents(store, this);
   }
 }

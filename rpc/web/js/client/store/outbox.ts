@@ -83,7 +83,7 @@ export class Outbox {
     if (storage) checkStorage(storage);
 
     this.#options = o;
-    this.views = new OutboxViews(o, signal);
+    this.views = new OutboxViews(o);
     this.#journal = new Journal({
       storage,
       signal,

@@ -18,10 +18,7 @@ export interface OutboxListener {
 }
 
 /** Ending says how an operation has ended in this tab. */
-export interface Ending {
-  isDone: boolean;
-  sent?: Message;
-}
+type Ending = { isDone: boolean; sent?: Message };
 
 type ChangeView = PendingChange & { settle(isDone: boolean): void };
 
@@ -34,16 +31,14 @@ export class OutboxViews {
   /** Set an entry before its operation leaves the journal. Otherwise another tab has ended it. */
   readonly endings = new Map<string, Ending>();
 
-  #listener: OutboxListener;
-  #signal: AbortSignal;
+  #options: OutboxListener & { signal: AbortSignal };
   #messages = new WeakMap<StoredOperation, OutgoingMessage>();
   #views = new Map<string, ChangeView>(); // by operation ID
   #done = new Set<{ change: Change | Withdrawal }>(); // whose events may be missing
 
-  constructor(listener: OutboxListener, signal: AbortSignal) {
-    this.#listener = listener;
-    this.#signal = signal;
-    signal.addEventListener("abort", () => this.#views.forEach((view) => view.settle(false)));
+  constructor(o: OutboxListener & { signal: AbortSignal }) {
+    this.#options = o;
+    o.signal.addEventListener("abort", () => this.#views.forEach((view) => view.settle(false)));
   }
 
   outgoing(key: string): readonly OutgoingMessage[] {
@@ -79,8 +74,7 @@ export class OutboxViews {
     const outgoing = new Map<string, OutgoingMessage[]>();
     for (const op of all) {
       if (!this.#messages.has(op)) this.#messages.set(op, toOutgoing(op));
-      if (!outgoing.has(op.change.roomId)) outgoing.set(op.change.roomId, []);
-      outgoing.get(op.change.roomId)!.push(this.#messages.get(op)!);
+      outgoing.set(op.change.roomId, [...(outgoing.get(op.change.roomId) ?? []), this.#messages.get(op)!]);
     }
 
     const keys = new Set([...before.keys(), ...outgoing.keys()]);
@@ -88,7 +82,7 @@ export class OutboxViews {
     this.byKey = new Map([...outgoing].map(([key, now]) => [key, changed.includes(key) ? now : before.get(key)!]));
     for (const key of changed) {
       const sent = before.get(key)?.flatMap((m) => endings.get(m.request.operationId)?.sent ?? []);
-      this.#listener.onOutgoing(key, sent?.[0]);
+      this.#options.onOutgoing(key, sent?.[0]);
     }
   }
 
@@ -108,7 +102,7 @@ export class OutboxViews {
     }
 
     for (const change of done) this.#keepPreview(change);
-    for (const change of done.length ? done : [undefined]) this.#listener.onChanges(change);
+    for (const change of done.length ? done : [undefined]) this.#options.onChanges(change);
   }
 
   /** viewOf returns the same object until the change fails. */
@@ -122,7 +116,7 @@ export class OutboxViews {
       view = { id, time: new Date(time), change, result, settle };
     }
     if (rejection && !view.error) view = { ...view, error: fromStoredError(rejection) };
-    if (rejection || this.#signal.aborted) view.settle(false);
+    if (rejection || this.#options.signal.aborted) view.settle(false);
 
     this.#views.set(id, view);
     return view;
@@ -134,8 +128,8 @@ export class OutboxViews {
 
     const done = { change };
     this.#done.add(done);
-    const expire = () => this.#done.delete(done) && this.#listener.onChanges();
-    sleep(eventTime, this.#signal).then(expire, () => {});
+    const expire = () => this.#done.delete(done) && this.#options.onChanges();
+    sleep(eventTime, this.#options.signal).then(expire, () => {});
   }
 }
 

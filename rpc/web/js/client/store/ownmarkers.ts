@@ -54,13 +54,12 @@ export class OwnMarkers {
     const clearsUnread = isAll && room.unread > 0n;
     if (marker <= room.readSeq && !clearsUnread) return;
 
-    const read = isAll ? withMarker(room, marker) : withPartlyRead(r, marker, this.#store.user);
     if (!this.#store.markers.has(room.id)) this.#plan(room.id);
     this.#store.markers.set(room.id, marker);
 
     this.#store.publish(key, {
       ...keepNewest(r, windowSize + r.messages.filter((m) => m.seq > marker).length),
-      room: read,
+      room: isAll ? withMarker(room, marker) : withPartlyRead(r, marker, this.#store.user),
     });
   }
 

@@ -32,7 +32,8 @@ import type { RoomStore } from "./roomstore.ts";
 import { isInRun } from "./runs.ts";
 import type { TypingTracker } from "./typing.ts";
 
-interface RoomEventsOptions {
+/** Parts has what RoomEvents needs from MirrorParts. */
+interface Parts {
   rooms: RoomLoader;
   messages: MessageLoader;
   memberMarkers: MemberMarkers;
@@ -49,9 +50,9 @@ interface RoomEventsOptions {
  */
 export class RoomEvents {
   #store: RoomStore;
-  #parts: RoomEventsOptions;
+  #parts: Parts;
 
-  constructor(store: RoomStore, parts: RoomEventsOptions) {
+  constructor(store: RoomStore, parts: Parts) {
     this.#store = store;
     this.#parts = parts;
   }

@@ -96,7 +96,7 @@ export class RoomLoader {
 
   /**
    * setFirstPage stores a page and the followed threads, and reloads the
-   * omitted and watched rooms.
+   * omitted and watched rooms, and the roots that are loaded or requested.
    */
   setFirstPage({ rooms, nextPageToken, omitted }: FirstPage, threads: Room[]) {
     for (const room of [...rooms, ...threads]) this.setRoom(room, true);
@@ -106,6 +106,7 @@ export class RoomLoader {
     const listed = new Set(threads.map(roomKey));
     const omittedThreads = this.#store.threads.map((r) => r.key).filter((key) => !listed.has(key));
     for (const key of [...omitted, ...omittedThreads, ...this.#store.watched]) this.reload(key, true);
+    this.#loadRootsLater(this.#store.selectThreads().filter(this.#needsRoot));
   }
 
   /**
@@ -118,11 +119,6 @@ export class RoomLoader {
     const missing = threads.filter((r) => !r.root && !wantedRoots.has(r.key));
     for (const { key } of missing) wantedRoots.add(key);
     this.#loadRootsLater(missing);
-  }
-
-  /** reloadRoots reads the root messages that are loaded or requested again. */
-  reloadRoots() {
-    this.#loadRootsLater(this.#store.allThreads().filter(this.#needsRoot));
   }
 
   /** loadRoot reads the root of a followed thread that the program opens. */
@@ -229,10 +225,7 @@ export class RoomLoader {
   /** reload schedules a new read of a room after reloadDelay. */
   reload(key: string, withMessages = false) {
     if (!this.#stale.size)
-      setTimeout(
-        () => this.#tasks.run(() => this.#reloadAll()).catch((err) => this.#options.onFailure(err)),
-        reloadDelay,
-      );
+      setTimeout(() => this.#tasks.run(() => this.#reloadAll()).catch(this.#options.onFailure), reloadDelay);
     this.#stale.set(key, withMessages || !!this.#stale.get(key));
   }
 

@@ -279,13 +279,9 @@ export class RoomStore {
     return [...this.#rooms.values()].filter((r) => match(r.room));
   }
 
-  /** Unlike threads, allThreads includes those that the user only watches. */
-  allThreads(): MirroredRoom[] {
-    return this.#select((room) => !!room.threadRoot);
-  }
-
-  selectThreads(roomId: string): MirroredRoom[] {
-    return this.#select((room) => room.threadRoot?.roomId === roomId);
+  /** selectThreads returns the threads of one room or of all, including those that the user only watches. */
+  selectThreads(roomId?: string): MirroredRoom[] {
+    return this.#select(({ threadRoot }) => !!threadRoot && threadRoot.roomId === (roomId ?? threadRoot.roomId));
   }
 
   toKey(keyOrId: string): string {

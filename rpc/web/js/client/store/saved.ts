@@ -1,4 +1,5 @@
 import type { Client } from "../api/client.ts";
+import { listPages } from "./calls.ts";
 import type { PendingChange } from "./changes.ts";
 import type { TaskQueue } from "./tasks.ts";
 
@@ -69,13 +70,7 @@ export class SavedMessages {
   }
 
   async #read(): Promise<Set<string>> {
-    const keys = new Set<string>();
-    let pageToken = "";
-    do {
-      const page = await this.#client.messages.listSavedMessages({ pageSize: 100, pageToken });
-      for (const m of page.messages) keys.add(toKey(m));
-      pageToken = page.nextPageToken;
-    } while (pageToken);
-    return keys;
+    const pages = await listPages((pageToken) => this.#client.messages.listSavedMessages({ pageSize: 100, pageToken }));
+    return new Set(pages.flatMap((page) => page.messages.map(toKey)));
   }
 }

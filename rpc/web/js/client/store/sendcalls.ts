@@ -1,16 +1,19 @@
 // This file turns a stored message into calls: the lookup of its mentions, its
 // uploads, and the send. It stores each result, so that any tab can continue.
-import { create, fromJson } from "@bufbuild/protobuf";
+import { create, fromJson, toJson, type JsonObject } from "@bufbuild/protobuf";
 import { AttachmentSchema, MessageSchema } from "../../gen/raftchat/v1/message_pb.ts";
 import type { Message, Receipt, SendRequest } from "../../gen/raftchat/v1/message_pb.ts";
 import { lookUpMentions, maxMentions } from "../api/mention.ts";
-import { throwIfAborted } from "../base/abort.ts";
-import { reason } from "../base/errors.ts";
+import { throwIfAborted, untilAborted } from "../base/abort.ts";
+import { reason, retryable } from "../base/errors.ts";
+import { sleep } from "../base/sleep.ts";
 import { atCheckpoint } from "../transport/checkpoint.ts";
 import type { Sender } from "./changecalls.ts";
-import { parseThreadKey } from "./mirroredroom.ts";
-import { uploadFiles } from "./outboxfiles.ts";
+import { parseThreadKey, type OutgoingFile } from "./mirroredroom.ts";
 import { isMessage, requestOf, withRequest, type Sending, type StoredOperation } from "./storedoperation.ts";
+
+/** Each attempt may send the whole file, so the backoff grows to this limit. */
+const maxBackoffMs = 15_000;
 
 /**
  * DraftMentions has the fields of a Draft that say whom it mentions. It may also
@@ -27,7 +30,7 @@ export async function sendMessage(s: Sender, op: StoredOperation<Sending>): Prom
   if (read(s, id).pendingLookup) await lookUpAgain(s, id);
 
   for (let isFirst = true; ; isFirst = false) {
-    if (op.change.files.length) await upload(s, id);
+    if (op.change.files.length) await uploadFiles(s, id);
     try {
       return await deliver(s, op, withUploaded(read(s, id)));
     } catch (err) {
@@ -73,19 +76,57 @@ async function lookUpAgain(s: Sender, id: string) {
   });
 }
 
-async function upload(s: Sender, id: string) {
+/**
+ * uploadFiles uploads the files of a message that have no result yet, until the
+ * cluster has accepted all or rejected one. An interrupted upload begins again,
+ * so the files go one after the other, and an interruption costs only one.
+ */
+async function uploadFiles(s: Sender, id: string) {
   const m = read(s, id);
-  const onProgress = (upload?: Sending["upload"]) =>
-    s.journal.updateLocally(id, (op) => ({ change: { ...(op.change as Sending), upload } }));
+  let { files, uploaded } = m;
+  const weigh = (some: readonly OutgoingFile[]) => some.reduce((sum, file) => sum + file.size + 1, 0);
 
-  onProgress();
-  await uploadFiles(m.files, m.uploaded, {
-    upload: s.upload!,
-    roomId: roomOf(m),
-    signal: s.signal,
-    onProgress,
-    onUploaded: (uploaded) => change(s, id, (m) => ({ ...m, uploaded })),
-  });
+  let shown = { progress: 0, isInterrupted: false };
+  const show = () => s.journal.updateLocally(id, (op) => ({ change: { ...(op.change as Sending), upload: shown } }));
+  let failedAt = -1; // the highest progress of an attempt that has failed
+  const report = (progress: number) => {
+    const isInterrupted = progress <= failedAt;
+    if (s.signal.aborted || (progress === shown.progress && isInterrupted === shown.isInterrupted)) return;
+    shown = { progress, isInterrupted };
+    show();
+  };
+  const reportFailure = () => {
+    failedAt = Math.max(failedAt, shown.progress);
+    report(shown.progress);
+  };
+
+  show();
+  let backoff = 1000;
+  while (uploaded.length < files.length) {
+    throwIfAborted(s.signal);
+    const file = files[uploaded.length];
+    const done = weigh(files.slice(0, uploaded.length));
+    let hasBegun = false;
+    const onProgress = (bytes: number, size: number) => {
+      if (hasBegun && !bytes && size) reportFailure(); // Files.upload begins again.
+      hasBegun = true;
+
+      const part = (done + (file.size * bytes) / (size || 1)) / weigh(files);
+      report(Math.round(100 * part) / 100);
+    };
+
+    try {
+      const call = s.upload!(file, { name: file.name, roomId: roomOf(m), signal: s.signal, onProgress });
+      uploaded = [...uploaded, toJson(AttachmentSchema, await untilAborted(call, s.signal)) as JsonObject];
+      failedAt = -1;
+      change(s, id, (m) => ({ ...m, uploaded }));
+    } catch (err) {
+      if (!retryable(err)) throw err;
+      reportFailure();
+      await sleep(backoff * (0.5 + Math.random() / 2), s.signal);
+      backoff = Math.min(2 * backoff, maxBackoffMs);
+    }
+  }
 }
 
 /** deliver omits the quote if a restore has lost the quoted message. */

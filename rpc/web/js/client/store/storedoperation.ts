@@ -7,7 +7,6 @@ import type { Base, Change, Withdrawal } from "./changes.ts";
 import type { Item } from "./journal.ts";
 import { attempt, listNames, type MirrorStorage } from "./journalstorage.ts";
 import { targetKey, toTarget, type OutgoingFile, type OutgoingMessage } from "./mirroredroom.ts";
-import type { Uploaded } from "./outboxfiles.ts";
 
 /** StoredOperation is a message or a change. Its ID is the operation ID. */
 export interface StoredOperation<C = Change | Withdrawal | Sending> extends Item {
@@ -35,7 +34,7 @@ export interface Sending extends Pick<OutgoingMessage, "upload"> {
   /** The SendRequest, without the attachments of the files. */
   readonly request: JsonObject;
   readonly files: readonly OutgoingFile[];
-  readonly uploaded: readonly Uploaded[];
+  readonly uploaded: readonly JsonObject[]; // each is an Attachment
 
   /** It is set until the mentions are known, and has what the draft decides. */
   readonly pendingLookup?: { mentionsEveryone?: boolean };
