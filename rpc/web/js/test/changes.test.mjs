@@ -618,3 +618,77 @@ test("an operation that returns to an earlier value makes a new change", async (
   for (const name of ["a", "b", "a"]) await op.rooms.createRoom({ name });
   assert.deepEqual(ids, ["id0", "id1", "id0", "id3", "id4", "id3"]);
 });
+
+const shownText = (tab, cluster) =>
+  tab.outbox.views.preview({ ...createMirroredRoom(cluster.room), messages: cluster.messages }).messages[0].text;
+
+test("a second waiting edit does not replace the edit of another device", async (t) => {
+  const { cluster, device } = start(t);
+  const tab = device.openTab();
+  tab.outbox.change({ kind: "edit", roomId, seq: 1n, revision: 0, text: "A" });
+  tab.outbox.change({ kind: "edit", roomId, seq: 1n, revision: 1, text: "B" });
+  cluster.methods.updateMessage({ seq: 1n, revision: 0, text: "other device" });
+  await device.connect(t);
+  assert.deepEqual([cluster.texts(), tab.failures()], [["other device"], ["REVISION_CHANGED", "REVISION_CHANGED"]]);
+});
+
+test("a withdrawal that waits for an upgrade delays no deletion", async (t) => {
+  const { cluster, device } = start(t);
+  cluster.methods.cancelOperation = () => {
+    throw new ChatError("UNIMPLEMENTED", "");
+  };
+  const tab = device.openTab();
+  tab.send("oops");
+  tab.outbox.discard(tab.outgoing()[0]);
+  tab.outbox.change({ kind: "delete", roomId, seq: 1n });
+  for (let i = 0; i < 20; i++) {
+    await settle();
+    if (device.calls.length) await device.end();
+    t.mock.timers.tick(1000);
+  }
+  assert.deepEqual(cluster.texts(), ["oops"]);
+  device.quit();
+});
+
+test("a canceled ID that an old node cannot explain loses no text", async (t) => {
+  const { cluster, device } = start(t);
+  const first = device.openTab();
+  first.send("hello");
+  await settle();
+  device.calls.shift().reject(new ChatError("SLOW_DOWN", ""));
+  await settle();
+  await device.end(0, "response"); // CancelOperation
+  device.quit();
+
+  cluster.methods.cancelOperation = () => {
+    throw new ChatError("UNIMPLEMENTED", "");
+  };
+  const next = device.openTab();
+  await device.connect(t);
+  assert.deepEqual([cluster.texts(), next.outgoing().length], [["first"], 1]);
+});
+
+test("a message outlasts a cleared storage, although its node lacks GetOperation", async (t) => {
+  const { cluster, device } = start(t);
+  cluster.methods.getOperation = () => {
+    throw new ChatError("UNIMPLEMENTED", "");
+  };
+  const tab = device.openTab();
+  tab.send("kept");
+  device.items.clear();
+  device.calls = [];
+  tab.sync();
+  await device.connect(t);
+  assert.deepEqual(cluster.texts(), ["first", "kept"]);
+});
+
+test("another tab does not show a canceled edit", async (t) => {
+  const { cluster, device } = start(t);
+  const [a, b] = [device.openTab(), device.openTab()];
+  const edit = a.outbox.change({ kind: "edit", roomId, seq: 1n, revision: 0, text: "999" });
+  b.sync();
+  a.outbox.dismiss(edit);
+  b.outbox.views.forgetPreviews = () => {}; // tab.sync calls it, and an event of the storage does not
+  b.sync();
+  assert.equal(shownText(b, cluster), "first");
+});

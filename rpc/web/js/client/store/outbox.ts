@@ -1,5 +1,5 @@
 import { create, toJson, type JsonObject, type MessageInitShape } from "@bufbuild/protobuf";
-import { OperationOutcome } from "../../gen/raftchat/v1/account_pb.ts";
+import { OperationOutcome, type GetOperationResponse } from "../../gen/raftchat/v1/account_pb.ts";
 import { SendRequestSchema, type Receipt } from "../../gen/raftchat/v1/message_pb.ts";
 import { throwIfAborted, untilAborted } from "../base/abort.ts";
 import { ChatError, mayPrecedeLog, reason, retryable, toStoredError, unknownOutcome } from "../base/errors.ts";
@@ -90,7 +90,8 @@ export class Outbox {
       revive,
       prefix: prefixOf(user),
       earlier: earlierLists(user),
-      laneOf: (op) => `${isMessage(op)} ${op.change.roomId}`, // An upload delays no reaction.
+      // An upload delays no reaction, and a withdrawal neither waits nor delays.
+      laneOf: (op) => (op.change.kind === "withdraw" ? op.id : `${isMessage(op)} ${op.change.roomId}`),
       run: (op, signal) => this.#run(op, signal),
       isOpen: (op, signal) => this.#isOpen(op, signal),
       onChange: () => this.#update(),
@@ -278,9 +279,13 @@ export class Outbox {
     if (found?.outcome === DONE) return this.#end(op.id, true, found.receipt);
 
     // A proxy or a node of an earlier release may reject that call, too.
-    if (!found && reason(err) === "OPERATION_MISMATCH") return this.#end(op.id, true); // by another tab
-    const isUnknown = found ? found.outcome === FORGOTTEN : mayPrecedeLog(err) && (!own || own.mayHaveArrived);
+    const mayBeDone = reason(err) === "OPERATION_MISMATCH" || (mayPrecedeLog(err) && (!own || own.mayHaveArrived));
+    const isUnknown = found ? found.outcome === FORGOTTEN : mayBeDone;
     const rejection = toStoredError(isUnknown ? unknownOutcome(err as ChatError) : err);
+
+    // A later edit expects the revision of this one, which somebody else's edit may have.
+    const later = this.#journal.items.filter((other) => other.time > op.time && editsSame(op.change, other.change));
+    for (const { id } of later) this.#journal.update(id, () => ({ rejection }));
 
     this.#journal.update(op.id, (op) => {
       // Another tab that has used up the ID knows the better reason.
@@ -295,7 +300,9 @@ export class Outbox {
   /** #isOpen implements JournalOptions.isOpen. */
   async #isOpen({ id }: StoredOperation, signal: AbortSignal): Promise<boolean> {
     const lookUp = () => this.#options.client.accounts.getOperation({ id }, { signal });
-    const found = await retry(signal, lookUp).catch(() => throwIfAborted(signal));
+    const assumeOpen = (err: unknown) => (reason(err) === "UNAUTHENTICATED" ? undefined : { outcome: OPEN });
+    const found: Partial<GetOperationResponse> | undefined = await retry(signal, lookUp).catch(assumeOpen);
+    throwIfAborted(signal);
     if (found?.outcome === OPEN) return true;
 
     this.#end(id, found?.outcome === DONE, found?.receipt);
@@ -309,3 +316,6 @@ export class Outbox {
     this.#journal.remove(id);
   }
 }
+
+const editsSame = (a: StoredOperation["change"], b: StoredOperation["change"]) =>
+  a.kind === "edit" && b.kind === "edit" && a.roomId === b.roomId && a.seq === b.seq;

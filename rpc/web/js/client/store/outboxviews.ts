@@ -95,7 +95,8 @@ export class OutboxViews {
     const left = new Set(changes.map(({ id }) => id));
     const done: (Change | Withdrawal)[] = [];
     for (const { id, change, error, settle } of before.filter(({ id }) => !left.has(id))) {
-      const isDone = endings.get(id)?.isDone ?? !error;
+      const isWithdrawn = changes.some(({ change: c }) => c.kind === "withdraw" && c.id === id);
+      const isDone = endings.get(id)?.isDone ?? !(error || isWithdrawn);
       this.#views.delete(id);
       settle(isDone);
       if (isDone) done.push(change);

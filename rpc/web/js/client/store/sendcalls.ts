@@ -152,6 +152,6 @@ function withUploaded(m: Sending): SendRequest {
 export function toMessage(m: Sending, { roomId, seq, createTime }: Receipt, sender: string): Message {
   const { text, replyTo, mentions, mentionsEveryone, silent, attachments, data, type, seenSeq } = withUploaded(m);
   const content = { text, replyTo, mentions, mentionsEveryone, silent, attachments, data, type };
-  const keepsReadMarker = seenSeq !== undefined && seenSeq + 1n < seq;
+  const keepsReadMarker = seenSeq !== undefined; // The event has the exact value.
   return create(MessageSchema, { ...content, roomId, seq, createTime, sender, keepsReadMarker });
 }

@@ -59,7 +59,11 @@ function returnToField(element: PublicElement, edit: PendingEdit): boolean {
 
   // After a restore or a move, the number may name another message.
   const isShown = r?.messages.some((m) => m.seq === seq) && reason(edit.error) !== "OTHER_CLUSTER";
-  if (!composer || !isShown || draftOf(composer.key).edit) return false;
+  if (!composer || !isShown) return false;
+
+  // The next keys of a user who is typing must not end up in the edit.
+  const draft = draftOf(composer.key);
+  if (draft.edit || draft.typed.text) return false;
 
   composer.takeBackEdit(edit);
   return true;

@@ -51,6 +51,7 @@ export function resumeLogouts(o: Options) {
     signal: new AbortController().signal,
     laneOf: ({ id }) => id,
     run: logOut,
+    isOpen: async () => true, // A page may clear its storage at a logout, and a second call is harmless.
     earlier: { "chat logouts": (tokens: string[]) => tokens.map((id) => ({ id, time: 0 })) },
     onChange() {},
   });
