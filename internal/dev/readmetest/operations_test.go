@@ -127,7 +127,6 @@ var (
 
 	authorities     *x509.CertPool
 	loadCertificate func() (*tls.Certificate, error)
-	isMuted         func(user string) bool
 )
 
 func main() {
