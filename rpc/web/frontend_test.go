@@ -71,8 +71,8 @@ func firstLoad(t *testing.T) []string {
 
 func TestFrontend_FirstLoad(t *testing.T) {
 	// Browsers accept Brotli only with HTTPS and on localhost.
-	const maxBytes = 185_000
-	const maxGzipBytes = 220_000
+	const maxBytes = 120_000
+	const maxGzipBytes = 142_000
 	const files = 3
 	node := newFrontend()
 	names := firstLoad(t)

@@ -4,8 +4,6 @@ package main
 
 import (
 	"cmp"
-	"fmt"
-	"slices"
 	"sync"
 
 	"google.golang.org/protobuf/proto"
@@ -30,9 +28,6 @@ func (p *page) open(roomID string) error {
 	if err != nil {
 		return err
 	}
-	if err := p.loadMessages(room); err != nil {
-		return err
-	}
 
 	p.mu.Lock()
 	read.isPending = false
@@ -51,67 +46,71 @@ func (p *page) open(roomID string) error {
 	return err
 }
 
-// loadRoom makes the calls that precede the messages.
+// loadRoom makes the one round of calls with which a page starts, subscribes, and
+// shows the messages.
 func (p *page) loadRoom(roomID string) (*chatpb.Room, error) {
-	ownAccount := pageCall{chatpb.AccountService_GetOwnAccount_FullMethodName, &chatpb.GetOwnAccountRequest{}}
-	settings := pageCall{chatpb.ClusterService_GetSettings_FullMethodName, &chatpb.GetSettingsRequest{}}
-	if _, err := p.callConcurrently([]pageCall{ownAccount, settings}); err != nil {
-		return nil, err
-	}
-
-	data, err := p.call(chatpb.RoomService_ListRooms_FullMethodName, &chatpb.ListRoomsRequest{PageSize: roomsPage})
+	newest := &chatpb.ListMessagesRequest{Target: toRoom(roomID), PageSize: historyPage}
+	threads := &chatpb.ListThreadsRequest{OnlyFollowed: true, PageSize: largestPage}
+	responses, err := p.callConcurrently([]pageCall{
+		{chatpb.RoomService_ListRooms_FullMethodName, &chatpb.ListRoomsRequest{PageSize: roomsPage}},
+		{chatpb.RoomService_GetRoom_FullMethodName, &chatpb.GetRoomRequest{RoomId: roomID}},
+		{chatpb.MessageService_ListMessages_FullMethodName, newest},
+		{chatpb.AccountService_GetOwnAccount_FullMethodName, &chatpb.GetOwnAccountRequest{}},
+		{chatpb.RoomService_ListThreads_FullMethodName, threads},
+		{chatpb.AccountService_ListBlockedAccounts_FullMethodName, &chatpb.ListBlockedAccountsRequest{}},
+		{chatpb.ClusterService_GetSettings_FullMethodName, &chatpb.GetSettingsRequest{}},
+	})
 	if err != nil {
 		return nil, err
 	}
-	var list chatpb.ListRoomsResponse
-	if err := proto.Unmarshal(data, &list); err != nil {
+
+	var found chatpb.GetRoomResponse
+	if err := proto.Unmarshal(responses[1], &found); err != nil {
 		return nil, err
 	}
-	i := slices.IndexFunc(list.Rooms, func(r *chatpb.Room) bool { return r.Id == roomID })
-	if i < 0 {
-		return nil, fmt.Errorf("the room %s is not among the first %d rooms of its member", roomID, roomsPage)
+	p.showAll(responses[2])
+
+	cursor, _ := findField(responses[0], roomsCursorField) // the version of -before may lack it
+	subscription := &chatpb.SubscribeRequest{Cursor: string(cursor), RoomSignals: true}
+	if _, err := p.call(chatpb.EventService_Subscribe_FullMethodName, subscription); err != nil {
+		return nil, err
 	}
 
-	cursor, _ := findField(data, roomsCursorField) // the version of -before may lack it
-	subscription := &chatpb.SubscribeRequest{Cursor: string(cursor), RoomSignals: true}
-	threads := &chatpb.ListThreadsRequest{OnlyFollowed: true, PageSize: largestPage}
-	_, err = p.callConcurrently([]pageCall{
-		{chatpb.EventService_Subscribe_FullMethodName, subscription},
-		{chatpb.RoomService_ListThreads_FullMethodName, threads},
-		{chatpb.AccountService_ListBlockedAccounts_FullMethodName, &chatpb.ListBlockedAccountsRequest{}},
-		ownAccount,
-	})
-	return list.Rooms[i], err
+	if found.Room.Unread < historyPage {
+		return found.Room, nil
+	}
+	return found.Room, p.loadUnread(found.Room)
 }
 
-// loadMessages shows the messages around the read marker.
-func (p *page) loadMessages(room *chatpb.Room) error {
+// loadUnread shows the messages around a read marker that is above the newest ones.
+func (p *page) loadUnread(room *chatpb.Room) error {
 	const method = chatpb.MessageService_ListMessages_FullMethodName
 	target := toRoom(room.Id)
-	calls := []pageCall{
+	responses, err := p.callConcurrently([]pageCall{
 		{method, &chatpb.ListMessagesRequest{Target: target, PageSize: historyPage, BeforeSeq: room.ReadSeq + 1}},
-	}
-	if room.Unread > 0 {
-		calls = append(calls, pageCall{method, &chatpb.ListMessagesRequest{
+		{method, &chatpb.ListMessagesRequest{
 			Target:   target,
 			PageSize: historyPage,
 			AfterSeq: room.ReadSeq,
 			Order:    chatpb.Order_ORDER_OLDEST_FIRST,
-		}})
-	}
-
-	responses, err := p.callConcurrently(calls)
+		}},
+	})
 	if err != nil {
 		return err
 	}
 	for _, response := range responses {
-		for number, data := range readFields(response) {
-			if number == listMessagesField {
-				p.show(parseMessage(data))
-			}
-		}
+		p.showAll(response)
 	}
 	return nil
+}
+
+// showAll shows the messages in a response of ListMessages.
+func (p *page) showAll(response []byte) {
+	for number, data := range readFields(response) {
+		if number == listMessagesField {
+			p.show(parseMessage(data))
+		}
+	}
 }
 
 func (p *page) callConcurrently(calls []pageCall) ([][]byte, error) {

@@ -22,7 +22,7 @@ import (
 	"example.com/chat/rpc/client"
 )
 
-var fromRevision = flag.String("from", "", "the git `revision` from which TestUpgrade upgrades")
+var fromRevision = flag.String("from", "", "the git `revision` of the old version, for TestUpgrade and TestOpeningTime")
 
 // indexTime is the time in which a node indexes the messages of the test. No
 // call shows the state of the index.

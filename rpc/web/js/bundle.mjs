@@ -13,6 +13,7 @@ process.chdir(dirname(fileURLToPath(import.meta.url)));
 
 const dist = "../ui/dist";
 const main = "ui/index.ts";
+const views = "ui/elements/views.ts";
 
 const common = {
   absWorkingDir: process.cwd(),
@@ -27,11 +28,16 @@ const common = {
   preserveSymlinks: true, // the hash of a chunk includes the paths of its sources
 };
 
+const plugins = [
+  { name: "schemas", setup: decodeSchemas },
+  { name: "streams", setup: omitConnectSockets },
+];
+
 const client = await build({
   ...common,
   entryPoints: { client: "script.ts", admin: "admin.ts" },
   outdir: dist,
-  plugins: [{ name: "schemas", setup: decodeSchemas }],
+  plugins,
 });
 const ui = await build({
   ...common,
@@ -42,11 +48,7 @@ const ui = await build({
   splitting: true,
   entryNames: "[name]-[hash]",
   chunkNames: "[name]-[hash]",
-  plugins: [
-    { name: "schemas", setup: decodeSchemas },
-    { name: "chunks", setup: keepFirstLoadTogether },
-    { name: "styles", setup: minifyStyles },
-  ],
+  plugins: [...plugins, { name: "chunks", setup: keepLoadsTogether }, { name: "styles", setup: minifyStyles }],
 });
 
 const files = new Map(ui.outputFiles.map((file) => [`ui/${basename(file.path)}`, file.text]));
@@ -54,12 +56,19 @@ for (const file of client.outputFiles) files.set(basename(file.path), summarizeL
 
 // ui.js is the only module of the components whose name has no hash. It names
 // all files of the first load, so that a browser requests them together.
-const [index, ...chunks] = listFirstLoad(ui);
+const [index, ...chunks] = listLoad(ui, main);
 const imports = chunks.map((name) => `import "./${name}";\n`).join("");
 files.set("ui.js", `${summarizeLicenses(ui)}${imports}export * from "./${index}";\n`);
 
+// Likewise, the import() of the views names their chunk.
+const [viewsIndex, ...viewsChunks] = listLoad(ui, `lazy:${views}`).filter((name) => !chunks.includes(name));
+const importOf = (name) => `import("./${basename(name)}")`;
+const together = [...viewsChunks.map((name) => `${importOf(name)}.catch(()=>{})`), importOf(viewsIndex)];
+for (const name of chunks) files.set(name, files.get(name).replace(importOf(viewsIndex), `(${together})`));
+
 files.set("ui/licenses.txt", listPackages(client, ui).map(licenseNotice).join("\n\n"));
-for (const name of ["client.js", ...chunks]) files.set(`${name}.br`, compress(files.get(name), `${dist}/${name}.br`));
+for (const name of ["client.js", ...chunks, ...viewsChunks])
+  files.set(`${name}.br`, compress(files.get(name), `${dist}/${name}.br`));
 
 rmSync(dist, { recursive: true, force: true });
 mkdirSync(`${dist}/ui`, { recursive: true });
@@ -79,13 +88,19 @@ function decodeSchemas(b) {
   }));
 }
 
+/** The client asks connect-web only for unary calls, but a transport refers to all its code. */
+function omitConnectSockets(b) {
+  b.onLoad({ filter: /connect-websocket\.js$/ }, () => ({ contents: "export const webSocketStream = undefined;" }));
+}
+
 /**
  * esbuild makes a chunk for each combination of lazy modules that share code,
- * which would cut the first load into dozens of files. keepFirstLoadTogether
- * leads each import() through a module that also imports the main module. All
- * code of the first load then has the same combination, and becomes one chunk.
+ * which would cut the first load into dozens of files. keepLoadsTogether leads
+ * each import() through a module that also imports the main module. All code of
+ * the first load then has the same combination, and becomes one chunk. The modules
+ * that only the views need also import the views, which thus become a second one.
  */
-function keepFirstLoadTogether(b) {
+function keepLoadsTogether(b) {
   b.onResolve({ filter: new RegExp("^chat-client/admin$") }, () => ({ namespace: "lazy", path: "admin.ts" }));
   b.onResolve({ filter: /^\..*\.ts$/ }, ({ kind, path, resolveDir }) => {
     if (kind !== "dynamic-import") return;
@@ -94,7 +109,9 @@ function keepFirstLoadTogether(b) {
 
   b.onLoad({ namespace: "lazy", filter: /./ }, ({ path }) => {
     const exports = /^export default/m.test(readFileSync(path, "utf8")) ? ["*", "{ default }"] : ["*"];
-    const contents = `import "./${main}";` + exports.map((names) => `export ${names} from "./${path}";`).join("");
+    const followsViews = path.startsWith("ui/") && !path.startsWith("ui/core/");
+    const imports = (followsViews ? [main, views] : [main]).map((name) => `import "./${name}";`);
+    const contents = [...imports, ...exports.map((names) => `export ${names} from "./${path}";`)].join("");
     return { contents, resolveDir: process.cwd() };
   });
 }
@@ -117,9 +134,9 @@ function minifyStyles(b) {
   }));
 }
 
-/** listFirstLoad returns the main module and the chunks that it needs. */
-function listFirstLoad({ metafile: { outputs } }) {
-  const entry = Object.keys(outputs).find((name) => outputs[name].entryPoint === main);
+/** listLoad returns the file of a module, and the chunks that it needs. */
+function listLoad({ metafile: { outputs } }, module) {
+  const entry = Object.keys(outputs).find((name) => outputs[name].entryPoint === module);
   const chunks = outputs[entry].imports.filter((i) => i.kind === "import-statement" && !i.external);
   return [entry, ...chunks.map((i) => i.path)].map((name) => `ui/${basename(name)}`);
 }

@@ -1,11 +1,11 @@
 // The element <chat-app> is the whole chat. This module adds what belongs to a
 // page: the user, the language, the address and the title.
-import { configure, session, t } from "./ui.js";
 
 // session.json has the result of Options.Web.Page. Without a user, <chat-app>
 // uses the cookies of the application, or shows its form to log in.
-const response = await fetch(`session.json${location.search}`).catch(() => null);
-const { user, token, endpoints, pushKey, voiceMessages } = (await response?.json().catch(() => null)) ?? {};
+const loadOptions = async () => (await fetch(`session.json${location.search}`)).json();
+const [{ configure, session, t }, options] = await Promise.all([import("./ui.js"), loadOptions().catch(() => null)]);
+const { user, token, endpoints, pushKey, voiceMessages } = options ?? {};
 configure({ user, token, endpoints, pushKey, serviceWorker: "push-worker.js" });
 document.documentElement.lang = navigator.language;
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import { parse } from "../ui/message/syntax.ts";
+import { parse } from "../ui/message/formatting.ts";
 
 const linksOf = (part) => (part.kind === "link" ? part.href : (part.parts ?? []).flatMap(linksOf));
 

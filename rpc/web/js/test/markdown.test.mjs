@@ -2,7 +2,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import slackCases from "../../../internal/slack/testdata/mrkdwn.json" with { type: "json" };
 import { completeMarkdown } from "../ui/message/growing.ts";
-import { parse } from "../ui/message/syntax.ts";
+import { parse } from "../ui/message/formatting.ts";
+import { isPlain, parsePlain } from "../ui/message/plain.ts";
 
 /**
  * outline returns the tree of a text in a short form, with the names of HTML:
@@ -211,4 +212,30 @@ test("a text of Slack reads as it did there", () => {
     slackCases.map(({ markdown }) => withoutEscapes(outline(markdown))),
     slackCases.map(({ page }) => page),
   );
+});
+
+test("a plain text has the same tree with and without marked", () => {
+  const pieces = [
+    ..."ab1 \t\n\n\r.)(:!#>+=-*_~|`$<&[]\\@語😀\u00a0\u2028",
+    "https://a.example/x",
+    "www.a.example",
+    "a@b.example",
+  ];
+  let seed = 1;
+  const pick = (n) => {
+    seed = (seed * 48271) % 2147483647;
+    return seed % n;
+  };
+
+  let compared = 0;
+  for (let i = 0; i < 40_000; i++) {
+    const text = Array.from({ length: 1 + pick(7) }, () => pieces[pick(pieces.length)]).join("");
+    const isStandard = i % 2 === 1;
+    if (!isPlain(text, isStandard)) continue;
+
+    const plain = parsePlain(text, []).map(describe).join("");
+    assert.equal(plain, parse(text, [], isStandard).map(describe).join(""), JSON.stringify([text, isStandard]));
+    compared++;
+  }
+  assert.ok(compared > 5000, `only ${compared} texts are plain`);
 });

@@ -7,13 +7,13 @@
 import type { SectionDetail } from "./elements/chatadmin.ts";
 import type { TitleDetail } from "./elements/chatapp.ts";
 import type { MissingRoomDetail } from "./elements/chatroom.ts";
-import type { OpenDetail } from "./rooms/roomlist.ts";
+import type { OpenDetail } from "./elements/openevent.ts";
 import "./elements/loadextras.ts";
 import "./elements/alerts.ts";
 
-export type { MessageRenderer, RoomRenderer } from "./message/addition.ts";
+export type { MessageRenderer, RoomRenderer } from "./message/renderers.ts";
 export type { Card } from "./message/box.ts";
-export { registerCard, type CardRenderer } from "./message/cards.ts";
+export { registerCard, type CardRenderer } from "./message/renderers.ts";
 export { ChatAdmin, type SectionDetail } from "./elements/chatadmin.ts";
 export { ChatApp, type TitleDetail } from "./elements/chatapp.ts";
 export { ChatPopup } from "./elements/chatpopup.ts";
@@ -24,7 +24,7 @@ export { addStrings, t, type Strings } from "./core/locale.ts";
 export type { MessageActions } from "./message/actions.ts";
 export type { MenuItem } from "./widgets/menu.ts";
 export type { RoomFilter } from "./rooms/filter.ts";
-export type { OpenDetail } from "./rooms/roomlist.ts";
+export type { OpenDetail } from "./elements/openevent.ts";
 export type { Configuration } from "./core/configuration.ts";
 export { configure, logout, session } from "./core/session.ts";
 

@@ -14,5 +14,5 @@
   marked: MIT
   temml: MIT
 */
-import "./ui/chunk-J4ADI524.js";
-export * from "./ui/index-IMPEPN2H.js";
+import "./ui/chunk-FGLGS7N4.js";
+export * from "./ui/index-ZGVR2I7J.js";

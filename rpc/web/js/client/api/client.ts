@@ -289,6 +289,15 @@ export class Client {
     return this.#session.election.wait();
   }
 
+  /**
+   * expectUser sets {@link Options.user} for all later attempts.
+   *
+   * @internal
+   */
+  expectUser(user: string) {
+    this.#session.user = user;
+  }
+
   /** The absolute URLs of {@link Options.endpoints}. */
   get endpoints(): readonly string[] {
     return this.#endpoints;

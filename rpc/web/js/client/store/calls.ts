@@ -1,5 +1,6 @@
+import type { CallOptions } from "@connectrpc/connect";
 import type { Client } from "../api/client.ts";
-import { Order, type Message } from "../../gen/raftchat/v1/message_pb.ts";
+import { Order, type Message, type Target } from "../../gen/raftchat/v1/message_pb.ts";
 import type { Room } from "../../gen/raftchat/v1/room_pb.ts";
 import { toTarget } from "./mirroredroom.ts";
 import { countOmitted } from "./runs.ts";
@@ -27,9 +28,9 @@ export async function listPages<P extends { nextPageToken: string }>(call: (page
  * listThreads returns the threads that the user follows in a room. If roomId is
  * empty, it returns the followed threads of all rooms.
  */
-export async function listThreads(client: Client, roomId: string): Promise<Room[]> {
+export async function listThreads(client: Client, roomId: string, o?: CallOptions): Promise<Room[]> {
   const pages = await listPages((pageToken) =>
-    client.rooms.listThreads({ roomId, onlyFollowed: true, pageSize, pageToken }),
+    client.rooms.listThreads({ roomId, onlyFollowed: true, pageSize, pageToken }, o),
   );
   return pages.flatMap((page) => page.threads);
 }
@@ -42,21 +43,22 @@ export async function listThreads(client: Client, roomId: string): Promise<Room[
  */
 export async function listMessages(
   client: Client,
-  key: string,
+  room: string | Pick<Target, "to">,
   limit: number,
   range: SeqRange,
   collapse = (messages: readonly Message[]) => messages,
+  o?: CallOptions,
 ) {
   const isBackward = range.afterSeq === undefined;
   const order = isBackward ? Order.NEWEST_FIRST : Order.OLDEST_FIRST;
-  const request = { ...range, order, target: toTarget(key), pageToken: "" };
+  const request = { ...range, order, target: typeof room === "string" ? toTarget(room) : room, pageToken: "" };
 
   let messages: readonly Message[] = [];
   let omitted = 0;
   do {
     // A long run is likely to go on, so the pages grow with it.
     const wanted = limit - messages.length + omitted * 10;
-    const page = await client.messages.listMessages({ ...request, pageSize: Math.min(pageSize, wanted) });
+    const page = await client.messages.listMessages({ ...request, pageSize: Math.min(pageSize, wanted) }, o);
     request.pageToken = page.nextPageToken;
 
     messages = collapse(isBackward ? [...page.messages.reverse(), ...messages] : [...messages, ...page.messages]);

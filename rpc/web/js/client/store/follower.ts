@@ -10,10 +10,10 @@ import { sleep } from "../base/sleep.ts";
 import { CheckpointTracker, hasMoved, hasSurvived, type Checkpoint } from "../transport/checkpoint.ts";
 import type { FailoverTransport } from "../transport/transport.ts";
 import { listThreads } from "./calls.ts";
+import { FirstReads, type FirstPage } from "./firstreads.ts";
 import { toTarget } from "./mirroredroom.ts";
 import type { MirrorOptions } from "./mirroroptions.ts";
 import type { MirrorParts } from "./mirrorparts.ts";
-import type { FirstPage } from "./roomloader.ts";
 
 /**
  * After a restore, all clients load their rooms again. Each one first waits for
@@ -49,6 +49,7 @@ export class ClusterFollower {
   #onStorageKey: MirrorOptions["onStorageKey"];
   #keyRetries?: AbortController; // see retryStorageKey
 
+  #firstReads?: FirstReads; // until their first use
   #events?: Subscription;
   #position = ""; // up to which the listeners have received the events
   #tracker?: CheckpointTracker;
@@ -64,6 +65,8 @@ export class ClusterFollower {
     this.#parts = parts;
     this.#status = status;
     this.#onStorageKey = o.onStorageKey;
+    this.#firstReads = o.firstReads ?? new FirstReads(client, signal);
+    this.#firstReads.begin(undefined, o.rooms || undefined);
 
     // No event tells an invited user that the room is deleted.
     const { onMissingRoom, session, trackers } = this.#transport;
@@ -134,12 +137,13 @@ export class ClusterFollower {
   async #followCluster() {
     // A stream needs up to four round trips to open, so the rooms do not wait
     // for it. No change is missing, because the stream starts at the cursor of
-    // the first page or earlier, and everything else is read after that page.
+    // the first page or earlier, and all other responses include that cursor.
     const page = this.#readFirstPage();
     const replaced = new AbortController();
     const load = async () => {
       await this.#loadAll(await page);
       this.#tracker!.replaced.signal.addEventListener("abort", () => replaced.abort());
+      await this.#loadFirstRoom(await page);
     };
     this.#parts.tasks.run(load).catch((err) => this.end(err));
 
@@ -236,6 +240,7 @@ export class ClusterFollower {
   #setLive(live: boolean) {
     if (live && this.#status.state !== "ended") this.#status.error = undefined;
     this.#connection = live ? "live" : "lost";
+    this.#parts.memberMarkers.start();
     if (this.#status.state === "loading") return;
 
     this.#setState(this.#connection);
@@ -243,12 +248,21 @@ export class ClusterFollower {
   }
 
   #readFirstPage(): Promise<FirstPage> {
-    return this.#parts.tasks.retry(() =>
-      this.#parts.rooms.readFirstPage(this.#closed.signal).catch((err) => {
+    return this.#parts.tasks.retry(() => {
+      const page = this.#firstReads?.readFirstPage() ?? this.#parts.rooms.readFirstPage(this.#closed.signal);
+      this.#firstReads = undefined;
+      return page.catch((err) => {
         if (this.#status.state === "loading") this.#setError(err);
         throw err;
-      }),
-    );
+      });
+    });
+  }
+
+  async #loadFirstRoom({ reads, cursor }: FirstPage) {
+    const first = await reads?.readRoom(cursor);
+    if (!first) return;
+    if (!this.#parts.store.get(first.room.id)) this.#parts.rooms.setRoom(first.room, true);
+    await this.#parts.messages.setNewest(first.room.id, first.window);
   }
 
   /**
@@ -258,10 +272,11 @@ export class ClusterFollower {
    */
   async #loadAll(page: FirstPage) {
     const { accounts } = this.#client;
+    const { own: ownAccount, calls } = page.reads ?? {};
     const [threads = [], own, blocked, isRolledBack] = await Promise.all([
-      this.#parts.tasks.retryOptional(() => listThreads(this.#client, "")),
-      this.#readOwnAccount(),
-      this.#parts.tasks.retryOptional(() => accounts.listBlockedAccounts({})),
+      this.#parts.tasks.retryOptional(() => calls?.threads ?? listThreads(this.#client, "")),
+      this.#readOwnAccount(ownAccount),
+      this.#parts.tasks.retryOptional(() => calls?.blocked ?? accounts.listBlockedAccounts({})),
       this.#isRolledBack(page),
     ]);
 
@@ -293,9 +308,9 @@ export class ClusterFollower {
    * and undefined after any other rejection, such as that of a proxy. The account
    * may then have a storage key, so the storage must not begin to work without one.
    */
-  async #readOwnAccount(): Promise<Partial<GetOwnAccountResponse> | undefined> {
+  async #readOwnAccount(call?: FirstReads["own"]): Promise<Partial<GetOwnAccountResponse> | undefined> {
     try {
-      return await this.#parts.tasks.retry(() => this.#client.accounts.getOwnAccount({}));
+      return await this.#parts.tasks.retry(() => call ?? this.#client.accounts.getOwnAccount({}));
     } catch (err) {
       const isDeniedWithStatus = reason(err) === "PERMISSION_DENIED" && isRejectedByApplication(err);
       return reason(err) === "NOT_ALLOWED" || isDeniedWithStatus ? {} : undefined;

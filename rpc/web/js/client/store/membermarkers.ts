@@ -25,6 +25,7 @@ export class MemberMarkers {
   #tasks: TaskQueue;
   #isBlocked: (user: string) => boolean;
   #reads = new Map<string, Read>();
+  #planned?: Set<string>; // not set before start
 
   constructor(client: Client, store: RoomStore, tasks: TaskQueue, isBlocked: (user: string) => boolean) {
     this.#client = client;
@@ -33,17 +34,29 @@ export class MemberMarkers {
     this.#isBlocked = isBlocked;
   }
 
+  /** start is called when a stream has begun or failed. It would repeat an earlier read. */
+  start() {
+    if (this.#planned) return;
+    this.#planned = new Set();
+    this.reload(this.#store.watched);
+  }
+
   /**
    * reload reads the markers of some rooms, and of their watched threads. It
    * waits for reloadDelay, so that the program can load the messages first.
    */
   reload(keys: string[]) {
     const threads = this.#store.watched.filter((key) => keys.includes(parseThreadKey(key)?.roomId ?? ""));
-    for (const key of new Set([...keys, ...threads]))
+    for (const key of [...keys, ...threads]) {
+      if (!this.#planned || this.#planned.has(key)) continue;
+      this.#planned.add(key);
       setTimeout(() => this.#tasks.run(() => void this.#load(key)), reloadDelay);
+    }
   }
 
   async #load(key: string) {
+    this.#planned!.delete(key);
+
     // A thread has no ID before its first reply.
     const roomId = this.#store.get(key)?.room.id;
     if (!roomId || !this.#store.watched.includes(key)) return;

@@ -73,6 +73,15 @@ export class MessageLoader {
     return this.#move(key, async (r) => (r.current ? undefined : this.#readNewest(r.key, this.#options.recent)));
   }
 
+  /** setNewest takes messages that were read beside their room, which may have a newer one. */
+  async setNewest(key: string, { messages, isAll }: { messages: Message[]; isAll: boolean }) {
+    const r = this.#store.get(key);
+    if (!r || (r.last?.seq ?? 0n) > (messages.at(-1)?.seq ?? 0n)) return this.#store.notify();
+
+    this.#store.publish(key, withMessages({ messages: [], complete: isAll, current: true }, messages));
+    await this.#loadQuoted(key).catch(() => {}); // the replies then lack their quotes
+  }
+
   /** #moveOnce is #move for a call that each step of scrolling repeats. */
   #moveOnce(direction: string, key: string, read: (r: MirroredRoom) => Promise<MessageWindow | undefined>) {
     const id = `${direction} ${this.#store.toKey(key)}`;

@@ -1,5 +1,6 @@
 import type { Attachment } from "../../gen/raftchat/v1/message_pb.ts";
 import type { UploadOptions } from "../api/files.ts";
+import type { FirstReads } from "./firstreads.ts";
 import type { MirrorStorage } from "./journalstorage.ts";
 import type { OutgoingFile } from "./mirroredroom.ts";
 
@@ -61,4 +62,11 @@ export interface MirrorOptions {
    * @internal
    */
   collapsesRuns?: boolean;
+
+  /**
+   * The first calls of the mirror, if the program has made them early.
+   *
+   * @internal
+   */
+  firstReads?: FirstReads;
 }

@@ -2,6 +2,7 @@ import type { Client } from "../api/client.ts";
 import { isRejectedByApplication, reason } from "../base/errors.ts";
 import type { Room } from "../../gen/raftchat/v1/room_pb.ts";
 import { getMessages, listMessages, listThreads } from "./calls.ts";
+import type { FirstPage } from "./firstreads.ts";
 import type { MemberMarkers } from "./membermarkers.ts";
 import type { MessageLoader } from "./messageloader.ts";
 import {
@@ -35,16 +36,6 @@ interface RoomLoaderOptions {
 
   /** onFailure is called if a stale room can be neither read nor dropped. */
   onFailure: (err: unknown) => void;
-}
-
-/** FirstPage has the newest rooms, and as many as are loaded. */
-export interface FirstPage {
-  rooms: Room[];
-  nextPageToken: string;
-  cursor: string;
-
-  /** The keys of the loaded rooms that the page does not include. */
-  omitted: Set<string>;
 }
 
 /**

@@ -5,7 +5,7 @@ import { navigate } from "../core/element.ts";
 import { icon, iconButton } from "../core/icons.ts";
 import { formatList, t } from "../core/locale.ts";
 import { openMenu } from "../widgets/menu.ts";
-import { notificationItems } from "../account/notifications.ts";
+import { notificationItems } from "../account/notificationmenu.ts";
 import { leaveButton } from "../widgets/panel.ts";
 import { isolate, nameText, presenceText, renderName } from "../core/person.ts";
 import { isDirect, partnerOf, renderSign, title, uniqueName } from "../core/room.ts";

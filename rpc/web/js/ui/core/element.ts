@@ -1,3 +1,4 @@
+import type { RoomName } from "chat-client";
 import { html, LitElement, nothing, type CSSResult, type CSSResultOrNative, type PropertyValues } from "lit";
 import { keyed } from "lit/directives/keyed.js";
 import { isBrowser } from "./browser.ts";
@@ -76,6 +77,7 @@ export class ChatElement extends LitElement {
 
 /** The public elements that are in the page. */
 export const publicElements = new Set<PublicElement>();
+session.findFirstRoom = () => [...publicElements].map((e) => e.firstRoom).find(Boolean);
 
 /**
  * PublicElement is an element that the application's page uses. Its shadow root
@@ -86,7 +88,7 @@ export abstract class PublicElement extends ChatElement {
     super();
     // The node that has served the page may be gone at the first click.
     for (const type of ["pointerenter", "focusin", "dragenter"])
-      this.addEventListener(type, () => loadExtras().catch(() => {}));
+      this.addEventListener(type, () => this.takesFocus && loadExtras().catch(() => {}));
   }
 
   /** Whether the element may show the session, which is open. */
@@ -97,6 +99,15 @@ export abstract class PublicElement extends ChatElement {
   /** Whether the user can move between rooms in this element. */
   get listsRooms(): boolean {
     return false;
+  }
+
+  /**
+   * The room that the element shows as soon as it has a user.
+   *
+   * @internal
+   */
+  get firstRoom(): RoomName | undefined {
+    return undefined;
   }
 
   /** Whether the element has parts that take the focus. */

@@ -68,6 +68,12 @@ export function addEnglish(strings: Partial<Strings>) {
   locale.strings = { ...strings, ...locale.strings };
 }
 
+/** redrawTexts makes each cache of texts draw them again. */
+export function redrawTexts() {
+  locale.strings = { ...locale.strings };
+  session.notify();
+}
+
 async function loadStrings() {
   const { language } = locale;
   const [base] = language.split("-");

@@ -1,4 +1,4 @@
-import { Mirror, type Client, type Event as ChatEvent, type MirrorOptions } from "chat-client";
+import { Mirror, type Client, type Event as ChatEvent, type FirstReads, type MirrorOptions } from "chat-client";
 import { DrawLimiter } from "./events.ts";
 import { endPushOfOthers } from "./push.ts";
 import { tellTabs } from "./tabs.ts";
@@ -22,10 +22,24 @@ interface Hooks {
  * openMirror creates the mirror of a session, and passes its changes to the
  * elements. The signal says that the session has closed.
  */
-export function openMirror(session: Session, data: UserData, signal: AbortSignal, hooks: Hooks): Mirror {
+export function openMirror(
+  session: Session,
+  data: UserData,
+  signal: AbortSignal,
+  hooks: Hooks,
+  firstReads?: FirstReads,
+): Mirror {
   const { client, user, upload, completeText } = session;
   const { storage, files, unlock: onStorageKey } = data;
-  const mirror = new Mirror(client, { user, storage, onStorageKey, upload, completeText, collapsesRuns: true });
+  const mirror = new Mirror(client, {
+    user,
+    storage,
+    onStorageKey,
+    upload,
+    completeText,
+    collapsesRuns: true,
+    firstReads,
+  });
   const limiter = new DrawLimiter(mirror, session.notify);
 
   let cluster: string | undefined;

@@ -1,5 +1,5 @@
-import { Client, Operation, reason } from "chat-client";
-import type { Account, Event as ChatEvent, Mirror, MirrorOptions, Settings } from "chat-client";
+import { Client, FirstReads, Operation, reason } from "chat-client";
+import type { Account, Event as ChatEvent, Mirror, MirrorOptions, RoomName, Settings } from "chat-client";
 import { isBrowser } from "./browser.ts";
 import { ClusterSettings } from "./clustersettings.ts";
 import type { Configuration } from "./configuration.ts";
@@ -11,7 +11,7 @@ import { openMirror } from "./openmirror.ts";
 import { OwnLogin } from "./ownlogin.ts";
 import { Recovery } from "./recovery.ts";
 import { Redraws } from "./redraws.ts";
-import { writePopup } from "./storage.ts";
+import { hadUser, setHadUser, writePopup } from "./storage.ts";
 import { followTabs, tellTabs, type TabMessage } from "./tabs.ts";
 import { UserCheck } from "./usercheck.ts";
 import { forgetKey, removeAllData, removePlainData, UserData } from "./userdata.ts";
@@ -63,11 +63,17 @@ class Session {
   /** The files of the drafts and of the unsent messages. */
   files!: LocalFiles;
 
-  /** The function that uploads these files; see media/uploads.ts. */
+  /** The function that uploads these files; see elements/loadviews.ts. */
   upload?: MirrorOptions["upload"];
 
-  /** The function that replaces the names of emoji; see emoji/emoji.ts. */
+  /** The function that replaces the names of emoji; see there, too. */
   completeText?: (text: string) => Promise<string>;
+
+  /** The function that names the room which the page is about to show; see element.ts. */
+  findFirstRoom?: () => RoomName | undefined;
+
+  /** This promise is set while the page loads the code that shows its rooms. */
+  viewsSettled?: Promise<unknown>;
 
   /**
    * The settings of the cluster, or undefined until they are loaded. The
@@ -101,6 +107,7 @@ class Session {
   #configuration: Configuration = {};
   #redraws = new Redraws();
   #cluster = new ClusterSettings(() => this.#followSettings());
+  #firstSettings?: Promise<void>; // the call of the last #connect
   #isStarted = false;
   #isLate = false;
   #closed = new AbortController(); // ends the work of the last #connect
@@ -307,40 +314,59 @@ class Session {
 
     try {
       this.client = new Client(login ? { ...this.#configuration, token: login.token } : this.#configuration);
-      void this.#loadSettings();
       const known = login?.user || this.#configuration.user;
-      if (known) return this.#open(known, signal);
 
-      const user = await this.#userCheck.identify(this.client, () => !signal.aborted);
+      // A visitor who is not logged in must not cause a round of rejected calls.
+      const reads = new FirstReads(this.client, signal);
+      if (known || this.#configuration.token || hadUser()) reads.begin(this.findFirstRoom?.());
+      this.#firstSettings = this.#loadSettings();
+
+      const user = known || (await this.#identify(reads, signal));
       if (signal.aborted) return;
       if (!user) return this.#close("loggedOut");
 
-      if (this.user && this.user !== user) removePlainData(this.user);
-      // Otherwise a new cookie would send this user's messages as another user.
-      this.client = new Client({ ...this.#configuration, user });
-      this.#open(user, signal);
+      // The calls so far have not named their user, who may have changed during a long wait.
+      const firstReads = known || !this.#isLate ? reads : new FirstReads(this.client, signal);
+      firstReads.begin(this.findFirstRoom?.());
+
+      // The views tell the mirror whose presence to watch, which would need a second stream.
+      if (this.viewsSettled) await this.viewsSettled;
+      if (!signal.aborted) this.#open(user, signal, firstReads);
     } catch (err) {
       if (!signal.aborted) this.#close("loggedOut", err);
     }
   }
 
+  /** #identify returns the user of the cookies or the token, if there is one. */
+  async #identify(reads: FirstReads, signal: AbortSignal): Promise<string> {
+    const user = await this.#userCheck.identify(this.client, () => !signal.aborted, reads.own);
+    if (!user || signal.aborted) return "";
+
+    if (this.user && this.user !== user) removePlainData(this.user);
+    this.client.expectUser(user); // or a new cookie would send this user's messages as another user
+    return user;
+  }
+
   async #offersLogin(): Promise<boolean> {
+    if (!this.settings) await this.#firstSettings;
     if (!this.settings) await this.#loadSettings();
     return this.#hasLoginForm;
   }
 
-  #open(user: string, signal: AbortSignal) {
+  #open(user: string, signal: AbortSignal, firstReads: FirstReads) {
     const data = new UserData(user, signal);
     this.user = user;
     this.storage = data.storage;
     this.files = data.files;
 
-    this.mirror = openMirror(this, data, signal, {
+    const hooks = {
       onRestore: () => void this.#loadSettings(), // which the restore may have changed
       onLive: () => this.#recovery.reset(),
-      onEnd: (err) => this.#end(err),
-    });
+      onEnd: (err: unknown) => this.#end(err),
+    };
+    this.mirror = openMirror(this, data, signal, hooks, firstReads);
     this.state = "open";
+    setHadUser(true);
     this.notify();
   }
 
@@ -385,6 +411,7 @@ class Session {
     this.mirror?.close();
     this.state = state;
     this.error = error;
+    if (state === "loggedOut") setHadUser(false);
     this.notify();
     if (this.client) void this.#recovery.run(this.#watchClosings());
   }

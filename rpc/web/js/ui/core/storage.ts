@@ -22,6 +22,16 @@ export function writePopup(popup?: OpenPopup) {
   );
 }
 
+const userKey = "chat user";
+
+/** hadUser reports whether anybody was logged in at the last visit. It does not store who. */
+export const hadUser = (): boolean => !!attempt(() => localStorage.getItem(userKey));
+
+export function setHadUser(value: boolean) {
+  if (value !== hadUser())
+    attempt(() => (value ? localStorage.setItem(userKey, "1") : localStorage.removeItem(userKey)));
+}
+
 /** allKeys returns the keys of localStorage, including those of the application. */
 export const allKeys = () => attempt(() => Object.keys(localStorage)) ?? [];
 

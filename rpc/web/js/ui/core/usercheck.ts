@@ -1,4 +1,4 @@
-import { Client, reason, retryable } from "chat-client";
+import { Client, reason, retryable, type FirstReads } from "chat-client";
 import type { Configuration } from "./configuration.ts";
 import { sleep } from "./delays.ts";
 
@@ -88,11 +88,14 @@ export class UserCheck {
     this.#reconfiguration = undefined;
   }
 
-  /** identify asks whom the cookies or the token authenticate, if anybody. */
-  async identify(client: Client, isWanted: () => boolean): Promise<string> {
-    while (isWanted()) {
+  /**
+   * identify asks whom the cookies or the token authenticate, if anybody. call is
+   * the first attempt, if that has begun.
+   */
+  async identify(client: Client, isWanted: () => boolean, call?: FirstReads["own"]): Promise<string> {
+    for (; isWanted(); call = undefined) {
       try {
-        return (await client.accounts.getOwnAccount({})).account!.name;
+        return (await (call ?? client.accounts.getOwnAccount({}))).account!.name;
       } catch (err) {
         if (reason(err) === "UNAUTHENTICATED" && (await this.#hooks.offersLogin())) return "";
         if (!retryable(err)) throw err;

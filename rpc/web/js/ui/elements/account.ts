@@ -6,7 +6,7 @@ import { ask, type Field } from "../widgets/dialog.ts";
 import { t } from "../core/locale.ts";
 import { offers } from "../message/actions.ts";
 import { openMenu, separator } from "../widgets/menu.ts";
-import { deviceItem } from "../account/notifications.ts";
+import { deviceItem } from "../account/notificationmenu.ts";
 import { downloadData, editProfile, showBlocked } from "../account/privacy.ts";
 import { showProgress } from "../widgets/progress.ts";
 import { session, sleep } from "../core/session.ts";

@@ -9,6 +9,7 @@ import { t } from "../core/locale.ts";
 import { session } from "../core/session.ts";
 import { theme } from "../core/theme.ts";
 import { noticeStyles, renderNotice, renderWaiting } from "../widgets/notice.ts";
+import { loadViews } from "./loadviews.ts";
 
 /** SectionDetail is the detail of the event "chat-section". */
 export interface SectionDetail {
@@ -62,6 +63,7 @@ export class ChatAdmin extends PublicElement {
 
   async #load() {
     this.#module = "loading";
+    loadViews(); // which the module would otherwise request only when it has arrived
     this.#module = await Promise.all([retry(import("chat-client/admin")), retry(import("../admin/view.ts"))]).then(
       ([module]) => module,
       () => "failed" as const,

@@ -5,12 +5,11 @@ import {
   type Event as ChatEvent,
   type Message,
   type MirroredRoom,
+  type RoomName,
 } from "chat-client";
 import { css, html, type PropertyValues } from "lit";
-import { rendererProperty, type RoomRenderer } from "../message/addition.ts";
-import { announce } from "../message/announcer.ts";
-import { roomOf, type Conversation } from "../conversation/conversation.ts";
-import { onDemand } from "../widgets/dialog.ts";
+import { rendererProperty, type RoomRenderer } from "../message/renderers.ts";
+import type { Conversation } from "../conversation/conversation.ts";
 import { define, type Place } from "../core/element.ts";
 import { isComposing, isLetter } from "../core/input.ts";
 import { icon } from "../core/icons.ts";
@@ -19,16 +18,15 @@ import { t } from "../core/locale.ts";
 import type { MenuItems } from "../widgets/menu.ts";
 import { noticeStyles, renderClosed, renderNotice, renderWaiting } from "../widgets/notice.ts";
 import { notifies } from "../account/notifications.ts";
-import { panelOf } from "../widgets/panel.ts";
 import { renderAvatar, renderName } from "../core/person.ts";
 import { parentRoom, title } from "../core/room.ts";
 import { filterProperty, matches, type RoomFilter } from "../rooms/filter.ts";
-import { fireOpen, type RoomList } from "../rooms/roomlist.ts";
+import type { RoomList } from "../rooms/roomlist.ts";
 import { session } from "../core/session.ts";
-import { showStranded } from "../composer/stranded.ts";
-import { showPending } from "../widgets/pending.ts";
 import { fillParent, theme } from "../core/theme.ts";
 import { ConversationElement } from "./conversationelement.ts";
+import { renderMissingViews, requestViews, views } from "./loadviews.ts";
+import { fireOpen } from "./openevent.ts";
 
 /** Below this width in pixels, the list and the conversation alternate. */
 const minWideWidth = 640;
@@ -170,6 +168,11 @@ export class ChatApp extends ConversationElement {
     return true;
   }
 
+  /** @internal */
+  get firstRoom(): RoomName | undefined {
+    return this.room ? { roomId: String(this.room).split("/")[0] } : undefined;
+  }
+
   connectedCallback() {
     super.connectedCallback();
     this.#sizes.observe(this);
@@ -224,10 +227,10 @@ export class ChatApp extends ConversationElement {
     this.#unannounced = r ? undefined : m;
 
     const from = r && this.renderRoot.querySelector(".app");
-    if (!from) return;
-    const isShown = [this.room, roomOf(this.room ?? "")].includes(r.key);
+    if (!from || !views) return;
+    const isShown = [this.room, views.roomOf(this.room ?? "")].includes(r.key);
     if (isShown || !notifies(r.room, m)) return;
-    announce(from, m, title(parentRoom(r.key) ?? r.room));
+    views.announce(from, m, title(parentRoom(r.key) ?? r.room));
   };
 
   #open(place: Place, replace?: boolean) {
@@ -239,6 +242,7 @@ export class ChatApp extends ConversationElement {
   }
 
   protected willUpdate(changed: PropertyValues) {
+    requestViews();
     if (changed.has("room") && this.room !== this.#placed) {
       this.#seq = undefined;
       this.#placed = undefined;
@@ -273,8 +277,8 @@ export class ChatApp extends ConversationElement {
   }
 
   protected updated() {
-    showStranded(this);
-    showPending(this);
+    views?.showStranded(this);
+    views?.showPending(this);
 
     const isOpen = this.hasUser;
     this.#unsubscribe?.();
@@ -295,9 +299,10 @@ export class ChatApp extends ConversationElement {
   protected content() {
     if (session.needsLogin) return this.#renderLogin();
     if (!this.hasUser) return renderClosed();
+    if (!views) return renderMissingViews();
 
     const key = this.room ?? "";
-    const hasPanel = this.hasUpdated && !!panelOf(this.renderRoot)?.content;
+    const hasPanel = this.hasUpdated && !!views.panelOf(this.renderRoot)?.content;
     const isReading = !this.#isFinding && (key || hasPanel);
     const onPanel = () => {
       this.#isFinding = false;
@@ -316,7 +321,7 @@ export class ChatApp extends ConversationElement {
     const { state } = session.mirror;
     const waiting = state === "lost" ? "reconnectingNotice" : "connecting";
     const open = ({ currentTarget }: Event) =>
-      onDemand(this.renderRoot, (m) => m.openAccountMenu(currentTarget as HTMLElement, this));
+      views!.onDemand(this.renderRoot, (m) => m.openAccountMenu(currentTarget as HTMLElement, this));
 
     return html`<button type="button" class="account" part="account" aria-haspopup="menu" @click=${open}>
       ${renderAvatar(session.user)}

@@ -4,16 +4,21 @@ import type { Conversation } from "../conversation/conversation.ts";
 import { define, type Place } from "../core/element.ts";
 import { icon } from "../core/icons.ts";
 import { t } from "../core/locale.ts";
-import { rendererProperty, type RoomRenderer } from "../message/addition.ts";
+import { rendererProperty, type RoomRenderer } from "../message/renderers.ts";
 import { session } from "../core/session.ts";
 import { filterProperty, type RoomFilter } from "../rooms/filter.ts";
-import { fireOpen, type RoomList } from "../rooms/roomlist.ts";
+import type { RoomList } from "../rooms/roomlist.ts";
 import { readPopup, writePopup } from "../core/storage.ts";
 import { ChatRoom } from "./chatroom.ts";
+import { loadViews, requestViews, views } from "./loadviews.ts";
+import { fireOpen } from "./openevent.ts";
 import { badgeStyles, UnreadCount } from "./unreadcount.ts";
 
 /** On a screen of this size, the window fills the screen, and is modal. */
 const phoneSize = "(width < 520px), (height < 480px)";
+
+/** These events show that a user is at the page, and may soon open the window. */
+const signsOfUser = ["pointermove", "pointerdown", "keydown", "wheel"];
 
 const styles = css`
   :host {
@@ -198,13 +203,19 @@ export class ChatPopup extends ChatRoom {
     this.#screen ??= matchMedia(phoneSize);
     this.#screen.addEventListener("change", this.#redraw);
     this.#sizes.observe(this);
+    for (const type of signsOfUser) addEventListener(type, this.#prepareWindow, { capture: true, passive: true });
   }
 
   disconnectedCallback() {
     super.disconnectedCallback();
     this.#screen?.removeEventListener("change", this.#redraw);
     this.#sizes.disconnect();
+    for (const type of signsOfUser) removeEventListener(type, this.#prepareWindow, true);
   }
+
+  #prepareWindow = () => {
+    if (this.hasUser || this.lazy) requestViews();
+  };
 
   get #window() {
     return this.renderRoot.querySelector<HTMLDialogElement>(".window");
@@ -230,6 +241,10 @@ export class ChatPopup extends ChatRoom {
     if (!this.hasUpdated) this.#restore();
     if (this.needsSession) session.start();
     if (this.hasUser) this.#followUser();
+
+    // A closed popup also tells the user about a failed change.
+    const isNeeded = () => session.mirror.changes.length || session.mirror.listStranded().length;
+    if (!views && this.hasUser && isNeeded()) requestViews();
 
     if (session.hasFailed || session.isUnreachable) this.#hasOutage = true;
     else if (this.hasUser || session.state === "loggedOut") this.#hasOutage = false;
@@ -315,7 +330,7 @@ export class ChatPopup extends ChatRoom {
   }
 
   #renderWindow() {
-    const content = this.hasUser && this.listsRooms ? this.#renderInbox() : super.content();
+    const content = this.hasUser && views && this.listsRooms ? this.#renderInbox() : super.content();
     const closed = ({ target }: Event) => {
       if (target === this.#window && !this.#window!.open) void this.#toggle(false);
     };
@@ -342,6 +357,7 @@ export class ChatPopup extends ChatRoom {
 
   async #toggle(open: boolean) {
     this.open = open;
+    if (open) loadViews();
     if (open && session.hasFailed) session.reconnect();
     this.#owesFocus = open;
     await this.updateComplete;

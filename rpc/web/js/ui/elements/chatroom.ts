@@ -1,7 +1,6 @@
-import { hasMoved, reason, type Checkpoint, type Mirror } from "chat-client";
+import { hasMoved, reason, type Checkpoint, type Mirror, type RoomName } from "chat-client";
 import { css, html, type PropertyValues } from "lit";
 import { keyed } from "lit/directives/keyed.js";
-import { roomOf } from "../conversation/conversation.ts";
 import { define, type Place } from "../core/element.ts";
 import { t } from "../core/locale.ts";
 import {
@@ -14,10 +13,9 @@ import {
 } from "../widgets/notice.ts";
 import { banOf } from "../core/restriction.ts";
 import { session } from "../core/session.ts";
-import { showStranded } from "../composer/stranded.ts";
-import { showPending } from "../widgets/pending.ts";
 import { theme } from "../core/theme.ts";
 import { ConversationElement } from "./conversationelement.ts";
+import { renderMissingViews, requestViews, views } from "./loadviews.ts";
 
 const styles = css`
   :host {
@@ -101,7 +99,15 @@ export class ChatRoom extends ConversationElement {
     return true;
   }
 
+  /** @internal */
+  get firstRoom(): RoomName | undefined {
+    if (!this.showsRoom) return undefined;
+    if (this.room) return { roomId: String(this.room).split("/")[0] };
+    return this.roomKey ? { roomKey: this.roomKey } : undefined;
+  }
+
   protected willUpdate(changed: PropertyValues) {
+    if (this.showsRoom) requestViews();
     const mirror = this.hasUser ? session.mirror : undefined;
     const hasOtherRooms = mirror !== this.#mirror || hasMoved(this.#checkpoint, mirror?.checkpoint);
     if (changed.has("roomKey") || changed.has("room") || hasOtherRooms) {
@@ -116,8 +122,8 @@ export class ChatRoom extends ConversationElement {
   }
 
   protected updated() {
-    showStranded(this);
-    showPending(this);
+    views?.showStranded(this);
+    views?.showPending(this);
   }
 
   /**
@@ -125,6 +131,8 @@ export class ChatRoom extends ConversationElement {
    * may create the room, add the user, or give the key to a new room.
    */
   #followKey(mirror: Mirror, key: string) {
+    if (mirror.state === "loading") return; // The mirror is reading the room.
+
     const cluster = mirror.checkpoint?.cluster;
     const room = mirror.rooms.find((r) => r.room.key === key) ?? mirror.get(this.#lookup?.id ?? "");
     if (room) this.#lookup = { id: room.key, cluster, isLoaded: true };
@@ -197,6 +205,7 @@ export class ChatRoom extends ConversationElement {
   protected content(): unknown {
     const mirror = this.#mirror;
     if (!mirror) return renderClosed();
+    if (!views) return renderMissingViews();
     const home = this.room || this.#lookup?.id;
     if (!this.roomKey && !home) return renderNotice("thread", t("chooseConversation"));
     if (this.#lookup?.error) return renderRejection(this.#lookup.error, () => this.#lookUp(mirror, this.roomKey!));
@@ -204,11 +213,12 @@ export class ChatRoom extends ConversationElement {
 
     // A search result or a member can lead to another room, with a way back.
     const { key, seq } = this.#place?.key ? this.#place : { key: home, seq: undefined };
+    const hasLeft = views.roomOf(key) !== views.roomOf(home);
     const go = (e: CustomEvent<Place>) => {
       this.#place = e.detail;
       this.requestUpdate();
     };
-    const conversation = html`<chat-conversation .key=${key} .seq=${seq} ?back=${roomOf(key) !== roomOf(home)}
+    const conversation = html`<chat-conversation .key=${key} .seq=${seq} ?back=${hasLeft}
       @navigate=${go}></chat-conversation>`;
 
     // The next room of a key may have other members. It must not get the rest

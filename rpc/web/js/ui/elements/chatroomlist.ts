@@ -1,12 +1,11 @@
 import { css, html } from "lit";
 import type { ChatRoom } from "./chatroom.ts";
 import { define, PublicElement, type Place } from "../core/element.ts";
-import { rendererProperty, type RoomRenderer } from "../message/addition.ts";
+import { rendererProperty, type RoomRenderer } from "../message/renderers.ts";
 import { noticeStyles, renderClosed } from "../widgets/notice.ts";
-import "../widgets/panel.ts";
-import { showPending } from "../widgets/pending.ts";
 import { filterProperty, type RoomFilter } from "../rooms/filter.ts";
-import { fireOpen } from "../rooms/roomlist.ts";
+import { renderMissingViews, requestViews, views } from "./loadviews.ts";
+import { fireOpen } from "./openevent.ts";
 import { session } from "../core/session.ts";
 import { fillParent, theme } from "../core/theme.ts";
 
@@ -64,12 +63,17 @@ export class ChatRoomList extends PublicElement {
     void this.#target?.show(this.room, place.seq);
   }
 
+  protected willUpdate() {
+    requestViews();
+  }
+
   protected updated() {
-    showPending(this);
+    views?.showPending(this);
   }
 
   protected content() {
     if (!this.hasUser) return renderClosed();
+    if (!views) return renderMissingViews();
     const { roomKey, room } = this.#target ?? { roomKey: "", room: this.room };
     const open = room || (roomKey && session.mirror.rooms.find((r) => r.room.key === roomKey)?.key);
     return html`<chat-rooms .key=${open ?? ""} .filter=${this.filter} @navigate=${this.#open}></chat-rooms>

@@ -4,7 +4,7 @@ import { PublicElement } from "../core/element.ts";
 import { pressedTab } from "../core/input.ts";
 import { session } from "../core/session.ts";
 import type { ActionSource, MessageActions } from "../message/actions.ts";
-import { rendererProperty, type MessageRenderer, type RoomRenderer } from "../message/addition.ts";
+import { rendererProperty, type MessageRenderer, type RoomRenderer } from "../message/renderers.ts";
 
 /**
  * ConversationElement is a public element that shows messages. A child with

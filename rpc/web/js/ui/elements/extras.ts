@@ -1,6 +1,9 @@
 // These modules are needed only after a click or a key. They are one file for
 // the browser, which fetches it when the user first turns to an element.
 // Other modules call them through the interface in core/extras.ts.
+import { loadFormatting } from "../message/markdown.ts";
+
+void loadFormatting(); // The user may write with formatting, even without a network.
 
 export { openAccountMenu } from "./account.ts";
 export { alertUser } from "./alert.ts";

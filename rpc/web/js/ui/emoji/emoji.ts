@@ -59,6 +59,5 @@ export async function completeText(text: string): Promise<string> {
   while (client === session.client && (await isUnreachable())) await sleep(1000);
   return replaceShortcodes(text);
 }
-session.completeText = completeText;
 
 const loadPicker = () => retry(import("./emojipicker.ts"));

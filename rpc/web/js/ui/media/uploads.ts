@@ -64,7 +64,7 @@ export function describeProblem(u: Upload): string {
 }
 
 /** upload is one attempt of the outbox. */
-async function upload(u: Upload, o: UploadOptions): Promise<Attachment> {
+export async function upload(u: Upload, o: UploadOptions): Promise<Attachment> {
   if (!isLocalURI(u.uri)) return toAttachment(u);
 
   const { files } = session.client; // The user may change during the upload.
@@ -73,7 +73,6 @@ async function upload(u: Upload, o: UploadOptions): Promise<Attachment> {
   const content = mayReduce(u) ? await reducePhoto(original).catch(() => original) : original;
   return uploadFile(files, content, o);
 }
-session.upload = upload;
 
 const previews = new WeakMap<Upload, Promise<Awaited<ReturnType<typeof drawPreview>> | undefined>>();
 

@@ -1,43 +1,12 @@
 import type { Message, Room } from "chat-client";
 import { css, html, nothing, type PropertyValues } from "lit";
-import { Box, type Card, type Renderer } from "./box.ts";
+import { Box, type Renderer } from "./box.ts";
 import { ChatElement, define, hostOf } from "../core/element.ts";
+import { assignments, isRenderer } from "./renderers.ts";
 import { session } from "../core/session.ts";
-
-/**
- * MessageRenderer returns what the page shows below a message: a DOM node, a
- * string that is shown as text, a template of Lit, a promise of one of them, or
- * nothing. It is called again when the message or the data of its room changes.
- * For a reply in a thread, room is the room of that thread.
- */
-export type MessageRenderer = (message: Message, room: Room, card: Card) => unknown;
-
-/**
- * RoomRenderer returns what the page shows for a room, in the same forms as a
- * MessageRenderer. It is called again when the room changes.
- */
-export type RoomRenderer = (room: Room, card: Card) => unknown;
 
 /** RendererName names a property of a public element that has a renderer. */
 export type RendererName = "messageFooter" | "roomLabel" | "readOnlyNotice";
-
-/** The number of times that the page has assigned each renderer. */
-const assignments = new WeakMap<Renderer, number>();
-
-/**
- * rendererProperty declares a property for a renderer. Each assignment calls the
- * renderer again, because the same function may read other variables.
- */
-export const rendererProperty = {
-  attribute: false,
-  hasChanged(value: unknown) {
-    if (isRenderer(value)) assignments.set(value, (assignments.get(value) ?? 0) + 1);
-    session.notify();
-    return true;
-  },
-};
-
-const isRenderer = (value: unknown): value is Renderer => typeof value === "function";
 
 /** rendererOf returns a renderer of the public element around a node. */
 export function rendererOf(from: Node, name: RendererName): Renderer | undefined {

@@ -2,46 +2,13 @@ import type { Message } from "chat-client";
 import { css, html, nothing } from "lit";
 import { guard } from "lit/directives/guard.js";
 import { isOpen } from "./answer.ts";
-import { Box, type Card } from "./box.ts";
+import { Box } from "./box.ts";
 import { ChatElement, define } from "../core/element.ts";
 import { icon } from "../core/icons.ts";
 import { t } from "../core/locale.ts";
 import { renderText, textStyles, type Rendered } from "./markdown.ts";
+import { findCardRenderer, type CardRenderer } from "./renderers.ts";
 import { session } from "../core/session.ts";
-
-/**
- * CardRenderer returns what a message with a type shows in place of its text: a
- * DOM node, a string that is shown as text, a template of Lit, or a promise of
- * one of them. It is called again when the message is edited.
- *
- * data is Message.data, parsed if it is JSON. If the renderer throws, rejects
- * or returns nothing, the message shows its text.
- */
-export type CardRenderer<Data = any> = (data: Data, message: Message, card: Card) => unknown;
-
-const everywhere = {};
-const renderers = new WeakMap<object, Map<string, CardRenderer>>();
-
-/**
- * registerCard sets the renderer for the messages of a type, including those
- * that are already shown. With an element such as a chat-room, it applies only
- * there. It returns a function that removes the renderer.
- *
- * A card is a child of the chat's element, so the styles of the page apply.
- */
-export function registerCard<Data = any>(type: string, renderer: CardRenderer<Data>, element?: Element): () => void {
-  const scope = element ?? everywhere;
-  const types = renderers.get(scope) ?? new Map<string, CardRenderer>();
-  types.set(type, renderer);
-  renderers.set(scope, types);
-  session.notify();
-
-  return () => {
-    if (types.get(type) !== renderer) return;
-    types.delete(type);
-    session.notify();
-  };
-}
 
 function parseData(data: string): unknown {
   try {
@@ -183,7 +150,7 @@ class Content extends ChatElement {
 
   #findRenderer(): CardRenderer | undefined {
     const type = this.isConnected && this.message?.type;
-    return type ? (renderers.get(this.host)?.get(type) ?? renderers.get(everywhere)?.get(type)) : undefined;
+    return type ? findCardRenderer(this.host, type) : undefined;
   }
 
   async #toggle({ currentTarget }: Event) {

@@ -6,11 +6,13 @@ import "./code.ts";
 import "./formula.ts";
 import { completeMarkdown } from "./growing.ts";
 import { icon } from "../core/icons.ts";
-import { locale, t } from "../core/locale.ts";
+import { retry } from "../core/lazy.ts";
+import { locale, redrawTexts, t } from "../core/locale.ts";
 import { displayName, hasID, profile, shortName } from "../core/person.ts";
 import { session } from "../core/session.ts";
 import { textOf, type Part } from "./part.ts";
-import { parse, shorten } from "./syntax.ts";
+import { isPlain, parsePlain } from "./plain.ts";
+import { shorten } from "./syntax.ts";
 
 /** Written is the part of a message or a draft that makes up its text. */
 export type Written = Pick<Message, "text"> &
@@ -19,11 +21,22 @@ export type Written = Pick<Message, "text"> &
 interface Formatted {
   inputs: unknown[];
   parts: Part[];
+  awaitsFormatting: boolean;
   rendered?: Rendered;
   plain?: string;
 }
 
 const formatted = new WeakMap<Written, Formatted>();
+
+let formatting: typeof import("./formatting.ts") | undefined;
+
+/** loadFormatting never fails. Until it has succeeded, texts show their signs of Markdown. */
+export async function loadFormatting() {
+  const module = await retry(import("./formatting.ts")).catch(() => undefined);
+  if (formatting || !module) return;
+  formatting = module;
+  redrawTexts();
+}
 
 /** Rendered has the templates of a text, which need {@link textStyles}. */
 export interface Rendered {
@@ -39,7 +52,8 @@ const maxFoldedElements = 200;
 /** renderText returns the same object while nothing has changed. */
 export function renderText(m: Written): Rendered {
   const f = format(m);
-  const classes = !isOpen(m) && isOnlyEmoji(m.text) ? "markdown large" : "markdown";
+  const isLarge = !isOpen(m) && isOnlyEmoji(m.text);
+  const classes = `markdown${isLarge ? " large" : ""}${f.awaitsFormatting ? " unformatted" : ""}`;
   const draw = (parts?: Part[]) => parts && html`<div class=${classes}>${renderAll(parts)}</div>`;
   f.rendered ??= { whole: () => draw(f.parts), beginning: draw(shorten(f.parts, maxFoldedElements)) };
   return f.rendered;
@@ -80,7 +94,11 @@ function format(m: Written): Formatted {
   ranges.sort((a, b) => Number(b.name === session.user) - Number(a.name === session.user));
   const mentions = ranges.filter((r) => r.name || m.mentionsEveryone);
 
-  const f = { inputs, parts: parse(text, mentions, isStandard) };
+  const awaitsFormatting = !formatting && !isPlain(text, isStandard);
+  if (awaitsFormatting) void loadFormatting();
+
+  const parts = formatting?.parse(text, mentions, isStandard) ?? parsePlain(text, mentions);
+  const f = { inputs, parts, awaitsFormatting };
   formatted.set(m, f);
   return f;
 }
@@ -190,6 +208,10 @@ function toPlain(part: Part): string {
 
 /** textStyles has the styles for the result of {@link renderText}. */
 export const textStyles = css`
+  /* The formatting is usually in the cache, and the signs would only flash. */
+  .markdown.unformatted {
+    animation: appear 0s 0.2s backwards;
+  }
   .markdown {
     width: fit-content;
     max-width: 100%;

@@ -5,8 +5,7 @@
 // the blocks and the emphasis around them.
 import { findLiterals, type Literal, type Mentions } from "chat-client";
 import type { Token, Tokens } from "marked";
-import { StandardParser } from "./gfm.ts";
-import { ChatLexer } from "./lexer.ts";
+import type { ChatLexer } from "./lexer.ts";
 import { email, readAddress, toLink } from "./links.ts";
 import { allowWideEmphasis, emptyPlaceholder, isWide, placeholder, reserved, textOf, type Part } from "./part.ts";
 
@@ -16,13 +15,12 @@ const maxParts = 1500;
 const maxSuspectLabel = 300;
 
 /**
- * parse returns the tree of a text. A text that needs too much work or too many
- * elements is one paragraph without formatting. isStandard is for the text of
- * a program; see gfm.ts.
+ * runParser returns the tree of a text. A text that needs too much work or too
+ * many elements is one paragraph without formatting.
  */
-export function parse(text: string, mentions: Mentions["ranges"], isStandard = false): Part[] {
+export function runParser(parser: Pick<Parser, "parse">, text: string, mentions: Mentions["ranges"]): Part[] {
   try {
-    const parts = (isStandard ? new StandardParser() : new Parser()).parse(text, mentions);
+    const parts = parser.parse(text, mentions);
     if (!shorten(parts, maxParts)) return parts;
   } catch {
     // The text is shown as it was typed.
@@ -56,9 +54,14 @@ export function shorten(tree: Part[], elements: number): Part[] | undefined {
 const escapes =
   /(?<=^|[\s(])(?:\\[*_~]){1,3}[^\s\\][^\n\\]*(?:\\[*_~]){1,3}|(?<=^ {0,3})(?:\\[#>*+-]|\d+\\\.)(?=[ #])/gm;
 
-class Parser {
-  readonly #lexer = new ChatLexer();
+/** Parser reads the text of a person. */
+export class Parser {
+  readonly #lexer: Pick<ChatLexer, "blocks" | "inlines">;
   readonly #hidden: Part[] = [];
+
+  constructor(lexer: Pick<ChatLexer, "blocks" | "inlines">) {
+    this.#lexer = lexer;
+  }
 
   parse(text: string, mentions: Mentions["ranges"]): Part[] {
     const source = this.#hideLiterals(text.replace(reserved, "\ufffd"), mentions)

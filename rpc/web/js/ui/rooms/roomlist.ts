@@ -14,7 +14,7 @@ import { repeat } from "lit/directives/repeat.js";
 import { Back } from "../widgets/back.ts";
 import { onDemand } from "../widgets/dialog.ts";
 import { hasDirectory } from "../core/directory.ts";
-import { ChatElement, define, type Place } from "../core/element.ts";
+import { ChatElement, define } from "../core/element.ts";
 import { isComposing } from "../core/input.ts";
 import { filterProperty, MoreRooms, RoomSelection, type RoomFilter } from "./filter.ts";
 import type { Finder } from "./finder.ts";
@@ -23,7 +23,8 @@ import { formatDate, formatTime, formatUnread, locale, t } from "../core/locale.
 import { openMenu } from "../widgets/menu.ts";
 import { renderAddition, rendererOf } from "../message/addition.ts";
 import { summarize } from "../message/message.ts";
-import { declineInvitation, renderWaiting } from "../widgets/notice.ts";
+import { declineInvitation } from "../widgets/entrance.ts";
+import { renderWaiting } from "../widgets/notice.ts";
 import {
   isGuest,
   isolate,
@@ -45,32 +46,6 @@ const recentThreads = 3;
 
 /** The number of conversations that a list without a filter shows before a click, and adds with each. */
 const roomsPerClick = 200;
-
-/** OpenDetail is the detail of the event "chat-open". */
-export interface OpenDetail {
-  /** The Room.id of a room, "ID/SEQ" for a thread, or "" for nothing. */
-  room: string;
-
-  /** The Room.key of that room, if the application has created it. */
-  key: string;
-
-  /** The sequence number of the message to show, as for a search result. */
-  seq?: bigint;
-
-  /**
-   * Whether the element has moved by itself or for the Back button, so that
-   * history needs no step.
-   */
-  replace: boolean;
-}
-
-/** fireOpen fires "chat-open", and returns its OpenDetail.room. */
-export function fireOpen(from: Element, { key, seq, isBack }: Place, replace = !!isBack): string {
-  const r = session.mirror.get(key);
-  const detail: OpenDetail = { room: r?.key ?? key, key: r?.room.key ?? "", seq, replace };
-  from.dispatchEvent(new CustomEvent("chat-open", { detail, bubbles: true, composed: true }));
-  return detail.room;
-}
 
 /** RoomList shows the conversations of the user, and a field to find more. */
 export class RoomList extends ChatElement {

@@ -1,14 +1,10 @@
-import { MemberRole, reason, type Room } from "chat-client";
+import { reason } from "chat-client";
 import { css, html, nothing } from "lit";
-import { hasDirectory } from "../core/directory.ts";
-import { explain, explainOutage, unlessLeft } from "../core/errors.ts";
+import { explain, explainOutage } from "../core/errors.ts";
 import { icon, type Icon } from "../core/icons.ts";
 import { t } from "../core/locale.ts";
-import { nameText } from "../core/person.ts";
 import { banOf } from "../core/restriction.ts";
-import { showProgress } from "./progress.ts";
-import { hasRoomList, inRoom, title } from "../core/room.ts";
-import { operation, retryDelay, session } from "../core/session.ts";
+import { retryDelay, session } from "../core/session.ts";
 
 export const noticeStyles = css`
   .vacant {
@@ -94,43 +90,4 @@ const isClosed = (error: unknown) => ["NO_SUCH_ROOM", "NOT_MEMBER"].includes(rea
  */
 export function retryRejection(error: unknown, failures: number, retry: () => void) {
   if (error && (!isClosed(error) || banOf(error))) setTimeout(retry, retryDelay(failures + 1));
-}
-
-/**
- * renderPublicRoom shows a non-member the way into a public room. Anybody could
- * guess its ID, so without a directory, the nodes demand the name of the room.
- */
-export function renderPublicRoom(from: Node, roomId: string) {
-  const mayJoin = hasDirectory();
-  if (mayJoin === undefined) return renderWaiting();
-  if (!mayJoin && hasRoomList(from)) return renderNotice("hash", t("joinByName"));
-  if (!mayJoin) return renderNotice("lock", t("NO_SUCH_ROOM")); // the page has no search for rooms
-
-  const join = () => showProgress(from, operation().rooms.joinRoom({ room: { case: "roomId", value: roomId } }));
-  return html`<div class="vacant" part="notice">${icon("hash")}<p>${t("joinToRead")}</p>
-    <div><button type="button" class="button primary" @click=${join}>${t("join")}</button></div></div>`;
-}
-
-/** declineInvitation also succeeds if the invitation is gone, but never ends a membership. */
-export async function declineInvitation({ id: roomId }: Room) {
-  try {
-    await operation().rooms.leaveRoom({ roomId, expected: { role: MemberRole.INVITED } });
-  } catch (err) {
-    if (reason(err) === "CHANGED_ELSEWHERE") throw new Error(inRoom(roomId, t("alreadyJoined")));
-    unlessLeft(err);
-  }
-}
-
-/** renderInvitation lets the user accept or decline an invitation. */
-export function renderInvitation(room: Room) {
-  const answer = (call: () => Promise<unknown>) => (e: Event) => showProgress(e.target as Node, call());
-  const join = answer(() => operation().rooms.joinRoom({ room: { case: "roomId", value: room.id } }));
-  const decline = answer(() => declineInvitation(room));
-
-  const text = room.inviter ? t("invitedBy", { name: nameText(room.inviter) }) : t("youAreInvited");
-  return html`<div class="vacant" part="notice">${icon("thread")}<b dir="auto">${title(room)}</b><p>${text}</p>
-    <div>
-      <button type="button" class="button" @click=${decline}>${t("decline")}</button>
-      <button type="button" class="button primary" @click=${join}>${t("join")}</button>
-    </div></div>`;
 }

@@ -1,4 +1,4 @@
-import{c as e,d as u,f as o,g as a,h as t,k as s,l as r,n as i,o as p,q as m,s as d}from"./chunk-J4ADI524.js";var b=e(btoa(`
+import{A as m,f as e,g as u,j as t,k as c,l as a,m as s,q as n,r,t as i,u as p,y as d}from"./chunk-FGLGS7N4.js";var v=e(btoa(`
 raftchat/admin/v1/admin.protoraftchat.admin.v1"\xD1
 ManagedAccount%
 \x07account (\v2.raftchat.v1.Account
@@ -32,12 +32,15 @@ page_token (	
 ListAccountsResponse3
 \baccounts (\v2!.raftchat.admin.v1.ManagedAccount
 next_page_token (	<
-deletion_preview (\v2".raftchat.admin.v1.DeletionPreview"h
+deletion_preview (\v2".raftchat.admin.v1.DeletionPreview"\xF2
 DeletionPreview
 \x07deleted (\b
 \berasable (\b
 \fheld_room_id (	
-erasure_held_room_id (	"/
+erasure_held_room_id (	2
+\vowned_rooms< (\v2.raftchat.admin.v1.RoomSample6
+abandoned_rooms= (\v2.raftchat.admin.v1.RoomSample
+deleted_direct_rooms> (\r"/
 ListLargestAccountsRequest
 	page_size ("R
 \x1BListLargestAccountsResponse3
@@ -88,10 +91,11 @@ page_token (	
 page_token (	\f
 user (	
 
-legal_hold (\b"N
+legal_hold (\b"_
 ListRoomsResponse 
 rooms (\v2.raftchat.v1.Room
-next_page_token (	"s
+next_page_token (	
+\x07deleted< (\b"s
 ListMembersRequest
 \x07room_id (	
 	page_size (
@@ -100,34 +104,75 @@ page_token (	%
 role (2.raftchat.v1.MemberRole"T
 ListMembersResponse$
 \x07members (\v2.raftchat.v1.Member
-next_page_token (	"}
+next_page_token (	"\xA9
 SetRoleRequest
 \foperation_id (	
 \x07room_id (	\f
 user (	%
 role (2.raftchat.v1.MemberRole
-\x07end_ban (\b"
-SetRoleResponse"\x96
+\x07end_ban (\b*
+\bexpected< (\v2.raftchat.v1.Expectation"
+SetRoleResponse"\xD1
+RestrictRequest
+\foperation_id (	
+\x07room_id (	\f
+user (	*
+kind (2.raftchat.v1.RestrictionKind+
+\bduration (\v2.google.protobuf.Duration
+reason (	\f
+lift\x07 (\b
+
+everywhere\b (\b"A
+RestrictResponse-
+\vrestriction (\v2.raftchat.v1.Restriction"_
+ListRestrictionsRequest
+\x07room_id (	
+	page_size (
+
+page_token (	\f
+user (	"\x85
+ListRestrictionsResponse.
+\frestrictions (\v2.raftchat.v1.Restriction
+next_page_token (	 
+rooms (\v2.raftchat.v1.Room"\xC2
 SetRecordKeepingRequest
 \foperation_id (	
 \x07room_id (	
 \rkeep_versions (\bH\0\x88
 
-legal_hold (\bH\x88B
+legal_hold (\bH\x88*
+\bexpected< (\v2.raftchat.v1.ExpectationB
 _keep_versionsB\r
 \v_legal_hold";
 SetRecordKeepingResponse
-room (\v2.raftchat.v1.Room":
+room (\v2.raftchat.v1.Room"f
 DeleteRoomRequest
 \foperation_id (	
-\x07room_id (	"
-DeleteRoomResponse"k
+\x07room_id (	*
+\bexpected< (\v2.raftchat.v1.Expectation"
+DeleteRoomResponse"*
+
+RoomSample\r
+count (\r\r
+names (	"\xDE
+PreviewChangeRequest5
+\bset_role (\v2!.raftchat.admin.v1.SetRoleRequestH\0H
+set_record_keeping (\v2*.raftchat.admin.v1.SetRecordKeepingRequestH\0;
+\vdelete_room (\v2$.raftchat.admin.v1.DeleteRoomRequestH\0B\b
+change"{
+PreviewChangeResponse*
+\bexpected (\v2.raftchat.v1.Expectation
+\rinvited_users (	
+room (\v2.raftchat.v1.Room"\xA5
 DeleteMessagesRequest
 \foperation_id (	
 \x07room_id (	\f
 seqs (
-erase_deleted_senders (\b"
-DeleteMessagesResponse"M
+erase_deleted_senders (\b\f
+userF (	*
+\x07max_ageG (\v2.google.protobuf.Duration")
+DeleteMessagesResponse
+\x07deletedF (\r"M
 ListReportsRequest
 	page_size (
 
@@ -135,12 +180,13 @@ page_token (	
 \bresolved (\b"a
 ListReportsResponse1
 \x07reports (\v2 .raftchat.admin.v1.ManagedReport
-next_page_token (	"S
+next_page_token (	"\x7F
 ResolveReportRequest
 \foperation_id (	
 	report_id (	
 
-resolution (	"
+resolution (	*
+\bexpected< (\v2.raftchat.v1.Expectation"
 ResolveReportResponse"
 GetSettingsRequest"\x86
 GetSettingsResponse'
@@ -174,27 +220,34 @@ resolution (	"
 \rbackup_window (\v2.google.protobuf.Duration"
 ListSinksRequest";
 ListSinksResponse&
-sinks (\v2.raftchat.admin.v1.Sink2\xE1
+sinks (\v2.raftchat.admin.v1.Sink2\xB0
 \fAdminServicef
 \fListAccounts&.raftchat.admin.v1.ListAccountsRequest'.raftchat.admin.v1.ListAccountsResponse"\x88\xE1\xFD{
 ListLargestAccounts-.raftchat.admin.v1.ListLargestAccountsRequest..raftchat.admin.v1.ListLargestAccountsResponse"\x88\xE1\xFDi
-\rCreateAccount'.raftchat.admin.v1.CreateAccountRequest(.raftchat.admin.v1.CreateAccountResponse"\x88\xE1\xFDi
-\rUpdateAccount'.raftchat.admin.v1.UpdateAccountRequest(.raftchat.admin.v1.UpdateAccountResponse"\x88\xE1\xFDc
+\rCreateAccount'.raftchat.admin.v1.CreateAccountRequest(.raftchat.admin.v1.CreateAccountResponse"\x88\xE1\xFDn
+\rUpdateAccount'.raftchat.admin.v1.UpdateAccountRequest(.raftchat.admin.v1.UpdateAccountResponse"
+\x88\xE1\xFD\x90\xE1\xFDc
 \vCreateToken%.raftchat.admin.v1.CreateTokenRequest&.raftchat.admin.v1.CreateTokenResponse"\x88\xE1\xFDi
 \rDeleteAccount'.raftchat.admin.v1.DeleteAccountRequest(.raftchat.admin.v1.DeleteAccountResponse"\x88\xE1\xFDc
 \vReleaseName%.raftchat.admin.v1.ReleaseNameRequest&.raftchat.admin.v1.ReleaseNameResponse"\x88\xE1\xFD]
 	ListRooms#.raftchat.admin.v1.ListRoomsRequest$.raftchat.admin.v1.ListRoomsResponse"\x88\xE1\xFDc
-\vListMembers%.raftchat.admin.v1.ListMembersRequest&.raftchat.admin.v1.ListMembersResponse"\x88\xE1\xFDW
-\x07SetRole!.raftchat.admin.v1.SetRoleRequest".raftchat.admin.v1.SetRoleResponse"\x88\xE1\xFDr
-SetRecordKeeping*.raftchat.admin.v1.SetRecordKeepingRequest+.raftchat.admin.v1.SetRecordKeepingResponse"\x88\xE1\xFD\`
+\vListMembers%.raftchat.admin.v1.ListMembersRequest&.raftchat.admin.v1.ListMembersResponse"\x88\xE1\xFD\\
+\x07SetRole!.raftchat.admin.v1.SetRoleRequest".raftchat.admin.v1.SetRoleResponse"
+\x88\xE1\xFD\x90\xE1\xFDZ
+\bRestrict".raftchat.admin.v1.RestrictRequest#.raftchat.admin.v1.RestrictResponse"\x88\xE1\xFDr
+ListRestrictions*.raftchat.admin.v1.ListRestrictionsRequest+.raftchat.admin.v1.ListRestrictionsResponse"\x88\xE1\xFDw
+SetRecordKeeping*.raftchat.admin.v1.SetRecordKeepingRequest+.raftchat.admin.v1.SetRecordKeepingResponse"
+\x88\xE1\xFD\x90\xE1\xFD\`
 
-DeleteRoom$.raftchat.admin.v1.DeleteRoomRequest%.raftchat.admin.v1.DeleteRoomResponse"\x88\xE1\xFDl
+DeleteRoom$.raftchat.admin.v1.DeleteRoomRequest%.raftchat.admin.v1.DeleteRoomResponse"\x88\xE1\xFDi
+\rPreviewChange'.raftchat.admin.v1.PreviewChangeRequest(.raftchat.admin.v1.PreviewChangeResponse"\x88\xE1\xFDl
 DeleteMessages(.raftchat.admin.v1.DeleteMessagesRequest).raftchat.admin.v1.DeleteMessagesResponse"\x88\xE1\xFDc
 \vListReports%.raftchat.admin.v1.ListReportsRequest&.raftchat.admin.v1.ListReportsResponse"\x88\xE1\xFDi
 \rResolveReport'.raftchat.admin.v1.ResolveReportRequest(.raftchat.admin.v1.ResolveReportResponse"\x88\xE1\xFDc
-\vGetSettings%.raftchat.admin.v1.GetSettingsRequest&.raftchat.admin.v1.GetSettingsResponse"\x88\xE1\xFDl
-UpdateSettings(.raftchat.admin.v1.UpdateSettingsRequest).raftchat.admin.v1.UpdateSettingsResponse"\x88\xE1\xFD]
-	ListSinks#.raftchat.admin.v1.ListSinksRequest$.raftchat.admin.v1.ListSinksResponse"\x88\xE1\xFDB&Z$example.com/chat/rpc/adminpb;adminpbbproto3`),[o,u,m,d,i,s,r,p]);var R=t(b,0);var S=e(btoa(`
+\vGetSettings%.raftchat.admin.v1.GetSettingsRequest&.raftchat.admin.v1.GetSettingsResponse"\x88\xE1\xFDq
+UpdateSettings(.raftchat.admin.v1.UpdateSettingsRequest).raftchat.admin.v1.UpdateSettingsResponse"
+\x88\xE1\xFD\x90\xE1\xFD]
+	ListSinks#.raftchat.admin.v1.ListSinksRequest$.raftchat.admin.v1.ListSinksResponse"\x88\xE1\xFDB&Z$example.com/chat/rpc/adminpb;adminpbbproto3`),[t,u,d,m,i,n,r,p]);var f=s(v,0);var M=e(btoa(`
 raftchat/admin/v1/cluster.protoraftchat.admin.v1"\xF2
 \rClusterStatus
 \x07node_id (	
@@ -286,7 +339,7 @@ StepAction\x1B
 \vKeepServers%.raftchat.admin.v1.KeepServersRequest&.raftchat.admin.v1.KeepServersResponse"\x88\xE1\xFDx
 TransferLeadership,.raftchat.admin.v1.TransferLeadershipRequest-.raftchat.admin.v1.TransferLeadershipResponse"\x88\xE1\xFD\`
 
-RaiseLevel$.raftchat.admin.v1.RaiseLevelRequest%.raftchat.admin.v1.RaiseLevelResponse"\x88\xE1\xFDB&Z$example.com/chat/rpc/adminpb;adminpbbproto3`),[o,u,d,s]);var f=t(S,0);var M=e(btoa(`
+RaiseLevel$.raftchat.admin.v1.RaiseLevelRequest%.raftchat.admin.v1.RaiseLevelResponse"\x88\xE1\xFDB&Z$example.com/chat/rpc/adminpb;adminpbbproto3`),[t,u,m,n]);var g=s(M,0);var _=e(btoa(`
 raftchat/admin/v1/host.protoraftchat.admin.v1"\x97
 EnsureUserRequest
 \foperation_id (	\f
@@ -297,7 +350,7 @@ avatar_uri (	
 data (	H\0\x88
 clear_avatar_uri (\bB\x07
 _data"
-EnsureUserResponse"\xDA
+EnsureUserResponse"\xCF
 EnsureRoomRequest
 \foperation_id (	\v
 key (	
@@ -312,7 +365,12 @@ avatar_uri (	
 avatar_uri
  (	H\x88
 \barchived\v (\bH\x88
-\rkeep_versions\f (\bB
+\rkeep_versions\f (\b.
+
+rules_maskF (\v2.google.protobuf.FieldMask/
+\fdelete_afterG (\v2.google.protobuf.Duration
+
+must_existH (\bB
 \r_display_nameB\x07
 _dataB\b
 _topicB\r
@@ -400,7 +458,7 @@ attachment (\v2.raftchat.v1.Attachment\f
 value (	:84
 UserSourceIdsEntry\v
 key (	\r
-value (	:8"\xFB
+value (	:8"\xAC
 ImportedRoomDetails!
 rules (\v2.raftchat.v1.Rules
 
@@ -412,7 +470,8 @@ avatar_uri (	
 \barchived\x07 (\b
 keeps_versions\b (\b
 
-legal_hold	 (\b"\xE8
+legal_hold	 (\b/
+\fdelete_afterF (\v2.google.protobuf.Duration"\xB7
 ImportedMembership\f
 user (	%
 role (2.raftchat.v1.MemberRole.
@@ -425,7 +484,9 @@ legal_hold	 (\b"\xE8
 notification_settings	 (\v2!.raftchat.v1.NotificationSettings
 \barchived
  (\b
-hidden\v (	"\xB1
+hidden\v (	&
+muteF (\v2.raftchat.v1.Restriction%
+banG (\v2.raftchat.v1.Restriction"\x80
 \fImportedUser\f
 name (	
 	source_id (	
@@ -445,7 +506,9 @@ avatar_uri	 (	
 
 login_time (\v2.google.protobuf.Timestamp
 \x07blocked (	
-\vstorage_key (\fB\x80"\xA6
+\vstorage_key (\fB\x80&
+muteF (\v2.raftchat.v1.Restriction%
+banG (\v2.raftchat.v1.Restriction"\xA6
 ImportedMessage
 
 id (	
@@ -519,7 +582,7 @@ membership (\v2%.raftchat.admin.v1.ImportedMembershipH\0B
 IMPORT_NOTE_KIND_UNSPECIFIED\0
 IMPORT_NOTE_KIND_CLEANED
 IMPORT_NOTE_KIND_EMPTY
-IMPORT_NOTE_KIND_REJECTED2\xF2
+IMPORT_NOTE_KIND_REJECTED2\xF7
 
 \vHostService\`
 
@@ -530,9 +593,10 @@ EnsureRoom$.raftchat.admin.v1.EnsureRoomRequest%.raftchat.admin.v1.EnsureRoomR
 \rRemoveMembers'.raftchat.admin.v1.RemoveMembersRequest(.raftchat.admin.v1.RemoveMembersResponse"\x88\xE1\xFDN
 Post.raftchat.admin.v1.PostRequest.raftchat.admin.v1.PostResponse"\x88\xE1\xFD\`
 
-AppendPost$.raftchat.admin.v1.AppendPostRequest%.raftchat.admin.v1.AppendPostResponse"\x88\xE1\xFD\`
+AppendPost$.raftchat.admin.v1.AppendPostRequest%.raftchat.admin.v1.AppendPostResponse"\x88\xE1\xFDe
 
-UpdatePost$.raftchat.admin.v1.UpdatePostRequest%.raftchat.admin.v1.UpdatePostResponse"\x88\xE1\xFDf
+UpdatePost$.raftchat.admin.v1.UpdatePostRequest%.raftchat.admin.v1.UpdatePostResponse"
+\x88\xE1\xFD\x90\xE1\xFDf
 \fReadMessages&.raftchat.admin.v1.ReadMessagesRequest'.raftchat.admin.v1.ReadMessagesResponse"\x88\xE1\xFDf
 \fReadVersions&.raftchat.admin.v1.ReadVersionsRequest'.raftchat.admin.v1.ReadVersionsResponse"\x88\xE1\xFDZ
 \bReadFile".raftchat.admin.v1.ReadFileRequest#.raftchat.admin.v1.ReadFileResponse"\x88\xE1\xFDl
@@ -540,4 +604,4 @@ UpdatePost$.raftchat.admin.v1.UpdatePostRequest%.raftchat.admin.v1.UpdatePostR
 
 ImportFile$.raftchat.admin.v1.ImportFileRequest%.raftchat.admin.v1.ImportFileResponse"\x88\xE1\xFDc
 \vExportRooms%.raftchat.admin.v1.ExportRoomsRequest&.raftchat.admin.v1.ExportRoomsResponse"\x88\xE1\xFDc
-\vExportUsers%.raftchat.admin.v1.ExportUsersRequest&.raftchat.admin.v1.ExportUsersResponse"\x88\xE1\xFDB&Z$example.com/chat/rpc/adminpb;adminpbbproto3`),[u,m,i,s,r,p]);var g=t(M,0);function W(n){let{getStatus:l,diagnose:h}=a(f,n.transport);return{...a(R,n.transport),getStatus:l,diagnose:h}}var Y=n=>a(g,n.transport);export{W as createAdminClient,Y as createHostClient};
+\vExportUsers%.raftchat.admin.v1.ExportUsersRequest&.raftchat.admin.v1.ExportUsersResponse"\x88\xE1\xFDB&Z$example.com/chat/rpc/adminpb;adminpbbproto3`),[t,c,u,d,i,n,r,p]);var h=s(_,0);function Q(o){let{getStatus:l,diagnose:b}=a(g,o.transport);return{...a(f,o.transport),getStatus:l,diagnose:b}}var W=o=>a(h,o.transport);export{Q as createAdminClient,W as createHostClient};

@@ -1,1 +1,0 @@
-import{Gb as g,Hb as h,Ib as i,Jb as j,Kb as k,Lb as l,M as a,O as b,P as c,R as d,T as e,qb as f}from"./chunk-J4ADI524.js";export{g as ChatAdmin,h as ChatApp,j as ChatPopup,i as ChatRoom,k as ChatRoomList,l as ChatUnread,d as addStrings,b as configure,c as logout,f as registerCard,a as session,e as t};
