@@ -257,8 +257,8 @@ type EnsureRoomRequest struct {
 	// Makes the room keep the earlier versions of its messages. False changes
 	// nothing; see AdminService.SetRecordKeeping.
 	KeepVersions bool `protobuf:"varint,12,opt,name=keep_versions,json=keepVersions,proto3" json:"keep_versions,omitempty"`
-	// The rules to change, such as "slow_mode". It works like
-	// raftchat.v1.UpdateRoomRequest.rules_mask.
+	// The rules to change, such as "slow_mode", or "slowMode" in JSON. It works
+	// like raftchat.v1.UpdateRoomRequest.rules_mask.
 	RulesMask *fieldmaskpb.FieldMask `protobuf:"bytes,70,opt,name=rules_mask,json=rulesMask,proto3" json:"rules_mask,omitempty"`
 	// The cluster deletes the room when it and its threads have had no message
 	// for this time. It counts from this call at the earliest, unless the call

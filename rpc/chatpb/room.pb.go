@@ -1752,8 +1752,8 @@ type UpdateRoomRequest struct {
 	Rules *Rules `protobuf:"bytes,7,opt,name=rules,proto3" json:"rules,omitempty"`
 	// At most 256 bytes.
 	DisplayName *string `protobuf:"bytes,8,opt,name=display_name,json=displayName,proto3,oneof" json:"display_name,omitempty"`
-	// The rules to change, such as "slow_mode". It works like
-	// UpdateNotificationSettingsRequest.update_mask.
+	// The rules to change, such as "slow_mode", or "slowMode" in JSON. It works
+	// like UpdateNotificationSettingsRequest.update_mask.
 	RulesMask *fieldmaskpb.FieldMask `protobuf:"bytes,9,opt,name=rules_mask,json=rulesMask,proto3" json:"rules_mask,omitempty"`
 	// What the caller has seen, and accepts.
 	Expected      *Expectation `protobuf:"bytes,60,opt,name=expected,proto3" json:"expected,omitempty"`

@@ -3951,8 +3951,8 @@ definitions:
       rulesMask:
         type: string
         description: |-
-          The rules to change, such as "slow_mode". It works like
-          raftchat.v1.UpdateRoomRequest.rules_mask.
+          The rules to change, such as "slow_mode", or "slowMode" in JSON. It works
+          like raftchat.v1.UpdateRoomRequest.rules_mask.
       deleteAfter:
         type: string
         description: |-
@@ -6896,8 +6896,8 @@ definitions:
       rulesMask:
         type: string
         description: |-
-          The rules to change, such as "slow_mode". It works like
-          UpdateNotificationSettingsRequest.update_mask.
+          The rules to change, such as "slow_mode", or "slowMode" in JSON. It works
+          like UpdateNotificationSettingsRequest.update_mask.
       expected:
         $ref: '#/definitions/Expectation'
         description: What the caller has seen, and accepts.

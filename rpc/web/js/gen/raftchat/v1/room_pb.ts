@@ -961,8 +961,8 @@ export type UpdateRoomRequest = Message<"raftchat.v1.UpdateRoomRequest"> & {
   displayName?: string | undefined;
 
   /**
-   * The rules to change, such as "slow_mode". It works like
-   * UpdateNotificationSettingsRequest.update_mask.
+   * The rules to change, such as "slow_mode", or "slowMode" in JSON. It works
+   * like UpdateNotificationSettingsRequest.update_mask.
    *
    * @generated from field: google.protobuf.FieldMask rules_mask = 9;
    */

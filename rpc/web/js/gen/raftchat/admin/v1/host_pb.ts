@@ -201,8 +201,8 @@ export type EnsureRoomRequest = Message<"raftchat.admin.v1.EnsureRoomRequest"> &
   keepVersions: boolean;
 
   /**
-   * The rules to change, such as "slow_mode". It works like
-   * raftchat.v1.UpdateRoomRequest.rules_mask.
+   * The rules to change, such as "slow_mode", or "slowMode" in JSON. It works
+   * like raftchat.v1.UpdateRoomRequest.rules_mask.
    *
    * @generated from field: google.protobuf.FieldMask rules_mask = 70;
    */
