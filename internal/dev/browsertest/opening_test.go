@@ -113,7 +113,8 @@ func TestOpening_LateViews(t *testing.T) {
 	// The event "load" may wait for a script that is still requested.
 	tab := ann.open("")
 	tab.run(`document.body.append(Object.assign(document.createElement("chat-room"), { room: %q }))`, room.ID)
-	tab.waitFor(`performance.getEntriesByType("resource").some((e) => e.name.endsWith("/ListMessages"))`)
+	tab.waitFor(`ui.session.mirror?.get(%q)?.messages.length === 2`, room.ID)
+	tab.expect(`$("chat-room").insertText("About order 1")`, "true")
 
 	_, err := ben.Edit(t.Context(), room.ID, edited, client.Draft{Text: "**final** text"})
 	assert.NoError(t, err)
@@ -125,6 +126,7 @@ func TestOpening_LateViews(t *testing.T) {
 	tab.sees(".row", "meanwhile")
 	tab.misses(".row", "mistake")
 	tab.expect(`$$(".row .text").map((e) => e.textContent)`, "final text,meanwhile")
+	tab.expect(`$("textarea").value`, "About order 1")
 }
 
 // TestOpening_FailedViews: a popup whose code has not arrived says so, and opens

@@ -111,7 +111,7 @@ func TestShop(t *testing.T) {
 
 	// The seller's inbox begins with the newest message, and names the buyers.
 	sam.click("[part=launcher]", "Open chat")
-	sam.waitFor(`/Alice.*Order 2.*gift.*Bob.*Order 1.*ink/s.test($("chat-popup >>> [part=list]").textContent)`)
+	sam.waitFor(`/Alice.*Order 2.*gift.*Bob.*Order 1.*ink/s.test($("chat-popup >>> [part=list]")?.textContent)`)
 	sam.checkPart("inbox in the popup", "chat-popup")
 	sam.screenshot("shop-seller-popup")
 	sam.click("[part~=room-entry]", "Alice")

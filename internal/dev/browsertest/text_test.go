@@ -49,9 +49,10 @@ func TestText(t *testing.T) {
 	pages.enter(t)
 	ann, ben, room := newPair(t)
 	ben.setDisplayName("Ben *B* Okafor")
-	ben.send(room, "hello")
+	ben.send(room, "**hello**")
 	tab := ann.open(room.tag(), pageOptions{script: outlineScript})
 	tab.sees(".rows", "Okafor")
+	tab.sees(".text strong", "hello") // so the parser has arrived
 
 	check := func(text, fields, want string) {
 		t.Helper()

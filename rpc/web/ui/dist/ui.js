@@ -14,5 +14,5 @@
   marked: MIT
   temml: MIT
 */
-import "./ui/chunk-FGLGS7N4.js";
-export * from "./ui/index-ZGVR2I7J.js";
+import "./ui/chunk-FVTHMU7J.js";
+export * from "./ui/index-BAUPCMU3.js";

@@ -3,9 +3,13 @@ import type { Client } from "../api/client.ts";
 import type { Room } from "../../gen/raftchat/v1/room_pb.ts";
 import { clusterOf, isAfter } from "../base/cursor.ts";
 import { retryable } from "../base/errors.ts";
+import { sleep } from "../base/sleep.ts";
 import { toKey, toRoom } from "../base/target.ts";
 import { listMessages, listThreads } from "./calls.ts";
 import { collapseRuns } from "./runs.ts";
+
+/** The milliseconds for which the list waits for the room, which the program would ask for again. */
+const roomPatience = 1000;
 
 /** RoomName names a room by its ID or by its key. */
 export type RoomName = { roomId: string } | { roomKey: string };
@@ -67,9 +71,10 @@ export class FirstReads {
 
   /** readFirstPage has FirstPage.reads unless the mirror has to repeat the other calls. */
   async readFirstPage(): Promise<FirstPage> {
-    const { page, threads, blocked } = this.calls!;
+    const { page, threads, blocked, room, window } = this.calls!;
     const first = { ...(await page), omitted: new Set<string>() };
     const others = await Promise.allSettled([this.own, threads, blocked]);
+    if (room) await Promise.race([Promise.allSettled([room, window]), sleep(roomPatience)]);
 
     const hasFailed = others.some((call) => call.status === "rejected" && retryable(call.reason));
     const cursor = !hasFailed && this.#findOldest(first.cursor);

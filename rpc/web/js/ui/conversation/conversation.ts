@@ -16,7 +16,7 @@ import { renderInvitation, renderPublicRoom } from "../widgets/entrance.ts";
 import { noticeStyles, renderNotice, renderRejection, renderWaiting, retryRejection } from "../widgets/notice.ts";
 import "../widgets/panel.ts";
 import type { Panel } from "../widgets/panel.ts";
-import { watchPeople } from "../core/person.ts";
+import { watchPeopleIn } from "../core/person.ts";
 import { banOf } from "../core/restriction.ts";
 import { maySend, title } from "../core/room.ts";
 import { session } from "../core/session.ts";
@@ -241,7 +241,7 @@ export class Conversation extends ChatElement {
     const isReachable = mirror.state === "connecting" || mirror.state === "live";
     if (r || !roomKey) this.#lookup = undefined;
     else if (isReachable && this.#lookup?.key !== roomKey) void this.#lookUp(roomKey);
-    if (r) watchPeople(listPeople(r));
+    if (r) watchPeopleIn(r);
     if (hasAttention()) this.#clearUnreadMark(r);
   }
 
@@ -362,16 +362,6 @@ function renderLostDrafts(keys: string[]) {
   if (!text) return nothing;
   return html`<label class="lost-draft">${t("previewDraft")}
     <textarea class="field" dir="auto" rows="3" readonly .value=${text}></textarea></label>`;
-}
-
-/**
- * listPeople returns the users whose presence a room shows. Its members are read
- * after the first stream has begun, so that stream watches those who have written.
- */
-function listPeople({ key, room, messages, readMarkers }: MirroredRoom): string[] {
-  const { mirror } = session;
-  const isEarly = mirror.state === "connecting" && !mirror.isLarge(key);
-  return [room.peer, ...room.otherMembers, ...(isEarly ? messages.map((m) => m.sender) : readMarkers.keys())];
 }
 
 /** handleDrag passes the files that are dropped on a pane to its composer. */

@@ -4,6 +4,7 @@ import { keyed } from "lit/directives/keyed.js";
 import { isBrowser } from "./browser.ts";
 import { entryFromBehind, keepInput } from "./input.ts";
 import { loadExtras } from "./extras.ts";
+import { mayPrefetch } from "./lazy.ts";
 import { locale, setLanguage } from "./locale.ts";
 import { session } from "./session.ts";
 import { guardTaps } from "./taps.ts";
@@ -87,8 +88,10 @@ export abstract class PublicElement extends ChatElement {
   constructor() {
     super();
     // The node that has served the page may be gone at the first click.
-    for (const type of ["pointerenter", "focusin", "dragenter"])
-      this.addEventListener(type, () => this.takesFocus && loadExtras().catch(() => {}));
+    const prepare = () => {
+      if (this.takesFocus && mayPrefetch()) loadExtras().catch(() => {});
+    };
+    for (const type of ["pointerenter", "focusin", "dragenter"]) this.addEventListener(type, prepare);
   }
 
   /** Whether the element may show the session, which is open. */

@@ -9,10 +9,10 @@ const patience = 3000;
 const failures: Record<string, number> = {};
 
 /**
- * retry takes each import() of the elements. Chromium remembers a failed import
- * until a reload, so retry asks for the URL in the error with another fragment.
- * That cannot cure a failed dependency, so lazy modules must not share code
- * that the first load lacks.
+ * retry takes each import() of the elements. Older browsers remember a failed
+ * import until a reload, so retry asks for the URL in the error with another
+ * fragment. That cannot cure a failed dependency, so lazy modules must share no
+ * code but that of the first load and of the views.
  */
 export const retry = <M>(module: Promise<M>): Promise<M> =>
   module.catch((err) => {
@@ -24,6 +24,9 @@ export const retry = <M>(module: Promise<M>): Promise<M> =>
       throw err;
     });
   });
+
+/** mayPrefetch is false if an import would fail, and could spoil a later one. */
+export const mayPrefetch = (): boolean => navigator.onLine;
 
 /** optional returns undefined in place of a module that fails or is late. */
 export const optional = <M>(module: Promise<M>) =>

@@ -1,4 +1,12 @@
-import { AccountKind, isStoredFile, PresenceState, timestampDate, type Account, type Message } from "chat-client";
+import {
+  AccountKind,
+  isStoredFile,
+  PresenceState,
+  timestampDate,
+  type Account,
+  type Message,
+  type MirroredRoom,
+} from "chat-client";
 import { html, nothing } from "lit";
 import { keyed } from "lit/directives/keyed.js";
 import { storedSource, style } from "./directives.ts";
@@ -202,4 +210,14 @@ export function watchPeople(shown: readonly string[]) {
   const all = new Set([...new Set([...users, ...old])].slice(0, maxWatched));
   watched.set(session.mirror, all);
   session.mirror.watchPresence(all);
+}
+
+/**
+ * watchPeopleIn is watchPeople for an open room. Its members are read after the
+ * first stream has begun, so that stream watches those who have written.
+ */
+export function watchPeopleIn({ key, room, messages, readMarkers }: MirroredRoom) {
+  const { mirror } = session;
+  const isEarly = mirror.state === "connecting" && !mirror.isLarge(key);
+  watchPeople([room.peer, ...room.otherMembers, ...(isEarly ? messages.map((m) => m.sender) : readMarkers.keys())]);
 }

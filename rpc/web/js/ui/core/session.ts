@@ -69,11 +69,12 @@ class Session {
   /** The function that replaces the names of emoji; see there, too. */
   completeText?: (text: string) => Promise<string>;
 
-  /** The function that names the room which the page is about to show; see element.ts. */
+  /**
+   * The function that names the room which the page is about to show; see element.ts.
+   *
+   * @internal
+   */
   findFirstRoom?: () => RoomName | undefined;
-
-  /** This promise is set while the page loads the code that shows its rooms. */
-  viewsSettled?: Promise<unknown>;
 
   /**
    * The settings of the cluster, or undefined until they are loaded. The
@@ -267,7 +268,7 @@ class Session {
     });
     // Back can bring the page as it was, although its login has ended since.
     addEventListener("pageshow", ({ persisted }) => {
-      if (persisted && this.state === "open") this.reconnect();
+      if (persisted && this.state !== "loggedOut") this.reconnect();
     });
     addEventListener("storage", ({ key }) => {
       if (key === loginKey || key === null) this.#login.follow();
@@ -328,10 +329,7 @@ class Session {
       // The calls so far have not named their user, who may have changed during a long wait.
       const firstReads = known || !this.#isLate ? reads : new FirstReads(this.client, signal);
       firstReads.begin(this.findFirstRoom?.());
-
-      // The views tell the mirror whose presence to watch, which would need a second stream.
-      if (this.viewsSettled) await this.viewsSettled;
-      if (!signal.aborted) this.#open(user, signal, firstReads);
+      this.#open(user, signal, firstReads);
     } catch (err) {
       if (!signal.aborted) this.#close("loggedOut", err);
     }

@@ -6,16 +6,16 @@ import { showWithWorker } from "../account/push.ts";
 import { mayPlay, playSound, soundTime, unlockSound } from "../account/sound.ts";
 import { hasAttention } from "../core/attention.ts";
 import { isWebKit, navigate, publicElements, type PublicElement } from "../core/element.ts";
-import { optional } from "../core/lazy.ts";
 import { locale, t } from "../core/locale.ts";
 import { loadNames, senderName } from "../core/person.ts";
 import { isPushOn } from "../core/push.ts";
 import { isDirect, parentRoom, partnerOf, title } from "../core/room.ts";
 import { session, sleep } from "../core/session.ts";
-import { loadFormatting } from "../message/markdown.ts";
+import { awaitFormatting } from "../message/markdown.ts";
 import { summarize } from "../message/message.ts";
 import { covers } from "../message/rows.ts";
 import { findLoadedRoom, idOf, isHandled, isWatched, markHandled, type News } from "./alerts.ts";
+import { viewsSettled } from "./loadviews.ts";
 import type { ChatPopup } from "./chatpopup.ts";
 import { ConversationElement } from "./conversationelement.ts";
 
@@ -47,7 +47,7 @@ export async function alertUser(mirror: Mirror, first: News) {
 
   const m = news.message;
   const named = [m.sender, ...(parentRoom(r.key)?.otherMembers ?? [])];
-  const [isElected] = await Promise.all([elect(m, rank(r)), loadNames(named), optional(loadFormatting())]);
+  const [isElected] = await Promise.all([elect(m, rank(r)), loadNames(named), awaitFormatting(m)]);
   if (!isElected || !isCurrent(mirror) || isHandled(m)) return;
 
   markHandled(m);
@@ -220,6 +220,9 @@ async function openConversation(key: string) {
 
   if (element.localName === "chat-popup") (element as ChatPopup).open = true;
   else element.scrollIntoView({ block: "nearest" });
+  await element.updateComplete;
+  await viewsSettled; // which a popup may only just have requested
+  element.requestUpdate();
   await element.updateComplete;
 
   const from = element.renderRoot.querySelector("chat-rooms, chat-conversation");

@@ -3,6 +3,7 @@ import { Back, watchesBack } from "../widgets/back.ts";
 import type { Conversation } from "../conversation/conversation.ts";
 import { define, type Place } from "../core/element.ts";
 import { icon } from "../core/icons.ts";
+import { mayPrefetch } from "../core/lazy.ts";
 import { t } from "../core/locale.ts";
 import { rendererProperty, type RoomRenderer } from "../message/renderers.ts";
 import { session } from "../core/session.ts";
@@ -214,7 +215,7 @@ export class ChatPopup extends ChatRoom {
   }
 
   #prepareWindow = () => {
-    if (this.hasUser || this.lazy) requestViews();
+    if ((this.hasUser || this.lazy) && mayPrefetch()) requestViews();
   };
 
   get #window() {

@@ -12,6 +12,7 @@ import {
   retryRejection,
 } from "../widgets/notice.ts";
 import { banOf } from "../core/restriction.ts";
+import { watchPeopleIn } from "../core/person.ts";
 import { session } from "../core/session.ts";
 import { theme } from "../core/theme.ts";
 import { ConversationElement } from "./conversationelement.ts";
@@ -119,6 +120,10 @@ export class ChatRoom extends ConversationElement {
     if (!this.showsRoom) this.#lookup = undefined; // the room may be deleted meanwhile
     if (mirror && this.showsRoom && this.roomKey && !this.room) this.#followKey(mirror, this.roomKey);
     this.#state = mirror?.state;
+
+    // The conversation would ask too late for the first stream.
+    const r = !views && this.showsRoom && mirror?.get(this.room || this.#lookup?.id || "");
+    if (r) watchPeopleIn(r);
   }
 
   protected updated() {

@@ -5,6 +5,7 @@ import { pressedTab } from "../core/input.ts";
 import { session } from "../core/session.ts";
 import type { ActionSource, MessageActions } from "../message/actions.ts";
 import { rendererProperty, type MessageRenderer, type RoomRenderer } from "../message/renderers.ts";
+import { viewsSettled } from "./loadviews.ts";
 
 /**
  * ConversationElement is a public element that shows messages. A child with
@@ -74,13 +75,26 @@ export abstract class ConversationElement extends PublicElement implements Actio
   /**
    * insertText types a text at the cursor of the message field, where the user
    * can edit or undo it. It returns false if no field is shown, or if the user may
-   * not send.
+   * not send. If the code of the field is still loading, as in a popup that has
+   * just opened, it returns true, and types the text afterwards.
    *
    * A model's draft can arrive after the user has left its conversation. With
    * room, which is an ID, a key or "ID/SEQ", it goes only into that field.
    */
   insertText(text: string, room?: string): boolean {
     if (this.isConnected) this.performUpdate(); // the page may just have chosen another room
+    if (!this.hasUser || !this.firstRoom || !viewsSettled) return this.#insertText(text, room);
+
+    const { mirror } = session;
+    const shown = JSON.stringify(this.firstRoom);
+    void viewsSettled.then(() => {
+      this.requestUpdate();
+      if (mirror === session.mirror && shown === JSON.stringify(this.firstRoom)) this.insertText(text, room);
+    });
+    return true;
+  }
+
+  #insertText(text: string, room?: string): boolean {
     return !!this.shadowRoot?.querySelector<Conversation>("chat-conversation")?.insertText(text, room);
   }
 

@@ -8,14 +8,17 @@ type Views = typeof import("./views.ts");
 /** views is the module views.ts, once it has arrived. */
 export let views: Views | undefined;
 
+/** viewsSettled is set while that module is loading. It never rejects. */
+export let viewsSettled: Promise<void> | undefined;
+
 let hasFailed = false;
 const waiting: ((views: Views) => void)[] = [];
 
 /** loadViews draws all elements again when it has ended. */
 export function loadViews() {
-  if (views || session.viewsSettled) return;
+  if (views || viewsSettled) return;
   hasFailed = false;
-  session.viewsSettled = importViews();
+  viewsSettled = importViews();
   session.notify();
 }
 
@@ -32,7 +35,7 @@ async function importViews() {
     hasFailed = true;
     addEventListener("online", loadViews, { once: true });
   }
-  session.viewsSettled = undefined;
+  viewsSettled = undefined;
   session.notify();
 }
 

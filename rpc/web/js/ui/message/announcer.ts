@@ -2,7 +2,7 @@ import type { Message } from "chat-client";
 import { describeProgress, isOpen } from "./answer.ts";
 import { frameOf } from "../core/element.ts";
 import { formatList, t } from "../core/locale.ts";
-import { plainText } from "./markdown.ts";
+import { awaitFormatting, plainText } from "./markdown.ts";
 import { summarize } from "./message.ts";
 import { loadNames, senderName } from "../core/person.ts";
 import { session } from "../core/session.ts";
@@ -33,7 +33,7 @@ export function prepareAnnouncer(from: Node): Element {
  */
 export function announce(from: Node, m: Message, room = "") {
   if (isOpen(m)) announceAtEnd(from, m, room);
-  else void speak(from, m, room, summarize(m));
+  else void speak(from, m, room, summarize);
 }
 
 /** The functions that end the wait for a message, by its room and number. */
@@ -52,18 +52,20 @@ function announceAtEnd(from: Node, { roomId, seq }: Message, room: string) {
     unsubscribe();
     waits.delete(id);
     // The user waits for an answer in the open room, so it is not shortened.
-    if (m) void speak(from, m, room, (!room && plainText(m)) || summarize(m));
+    if (m) void speak(from, m, room, (m) => (!room && plainText(m)) || summarize(m));
   });
   waits.set(id, unsubscribe);
 }
 
-async function speak(from: Node, m: Message, room: string, text: string) {
+async function speak(from: Node, m: Message, room: string, toText: (m: Message) => string) {
   if (m.sender === session.user || m.silent || m.deleteTime || !from.isConnected) return;
   const log = prepareAnnouncer(from);
-  await loadNames([m.sender]);
+  const { mirror } = session;
+  await Promise.all([loadNames([m.sender]), awaitFormatting(m)]);
+  if (mirror !== session.mirror) return;
 
   const sentences = [
-    t(room ? "announcementIn" : "announcement", { name: senderName(m), room, text }),
+    t(room ? "announcementIn" : "announcement", { name: senderName(m), room, text: toText(m) }),
     m.text && describeProgress(m),
     m.choices.length && t("choicesAre", { choices: formatList(m.choices) }),
   ];

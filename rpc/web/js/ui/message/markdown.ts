@@ -6,7 +6,7 @@ import "./code.ts";
 import "./formula.ts";
 import { completeMarkdown } from "./growing.ts";
 import { icon } from "../core/icons.ts";
-import { retry } from "../core/lazy.ts";
+import { optional, retry } from "../core/lazy.ts";
 import { locale, redrawTexts, t } from "../core/locale.ts";
 import { displayName, hasID, profile, shortName } from "../core/person.ts";
 import { session } from "../core/session.ts";
@@ -36,6 +36,11 @@ export async function loadFormatting() {
   if (formatting || !module) return;
   formatting = module;
   redrawTexts();
+}
+
+/** awaitFormatting is for a text that cannot be drawn again, such as an announcement. */
+export async function awaitFormatting(m: Written) {
+  if (format(m).awaitsFormatting) await optional(loadFormatting());
 }
 
 /** Rendered has the templates of a text, which need {@link textStyles}. */

@@ -1,4 +1,4 @@
-import{A as m,f as e,g as u,j as t,k as c,l as a,m as s,q as n,r,t as i,u as p,y as d}from"./chunk-FGLGS7N4.js";var v=e(btoa(`
+import{A as m,f as e,g as u,j as t,k as c,l as a,m as s,q as n,r,t as i,u as p,y as d}from"./chunk-FVTHMU7J.js";var v=e(btoa(`
 raftchat/admin/v1/admin.protoraftchat.admin.v1"\xD1
 ManagedAccount%
 \x07account (\v2.raftchat.v1.Account

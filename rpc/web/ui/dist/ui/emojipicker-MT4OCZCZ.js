@@ -1,4 +1,4 @@
-import{k as q}from"./chunk-XSFN2G6F.js";import{Ba as r,Ka as j,Qa as z,Ra as m,T as v,U as c,W as s,ia as x,lc as h,mc as p}from"./chunk-FGLGS7N4.js";var $=[`\u{1F600}||grinning|face cheerful cheery grin happy laugh nice smile smiling teeth
+import{k as q}from"./chunk-F3UAB4L7.js";import{Ba as r,Ka as j,Qa as z,Ra as m,T as v,U as c,W as s,ia as x,mc as h,nc as p}from"./chunk-FVTHMU7J.js";var $=[`\u{1F600}||grinning|face cheerful cheery grin happy laugh nice smile smiling teeth
 \u{1F603}||smiley|grinning face with big eyes awesome grin happy mouth open smile smiling teeth yay
 \u{1F604}||smile|grinning face with smiling eyes eye grin happy laugh lol mouth open
 \u{1F601}||grin|beaming face with smiling eyes eye grinning happy nice smile teeth

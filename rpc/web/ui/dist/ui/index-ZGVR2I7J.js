@@ -1,1 +1,0 @@
-import{Ac as j,Ba as e,Bc as k,Cc as l,Zb as f,ta as a,va as b,wa as c,xc as g,ya as d,yc as h,zc as i}from"./chunk-FGLGS7N4.js";export{g as ChatAdmin,h as ChatApp,j as ChatPopup,i as ChatRoom,k as ChatRoomList,l as ChatUnread,d as addStrings,b as configure,c as logout,f as registerCard,a as session,e as t};

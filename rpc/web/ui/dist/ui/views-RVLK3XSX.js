@@ -1,1 +1,0 @@
-import{A as r,P as m,Q as p,R as t,V as i,Y as e,_ as f,c as o}from"./chunk-XSFN2G6F.js";import"./chunk-FGLGS7N4.js";export{t as announce,i as completeText,o as onDemand,e as panelOf,f as roomOf,m as showPending,p as showStranded,r as upload};
