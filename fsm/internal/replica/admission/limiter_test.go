@@ -61,7 +61,8 @@ func TestLimiter_AllCommands(t *testing.T) {
 				payload := m.New()
 				switch {
 				case f.FullName() == "raftchat.fsm.v1.DeleteReports.reports",
-					f.FullName() == "raftchat.fsm.v1.CleanReactions.accounts":
+					f.FullName() == "raftchat.fsm.v1.CleanReactions.accounts",
+					f.FullName() == "raftchat.fsm.v1.ForgetRoom.accounts":
 					// only the leader proposes them
 				case f.IsList() && f.Kind() == protoreflect.Uint64Kind:
 					for range 100 {
