@@ -97,14 +97,11 @@ func Err(r *Result) error {
 }
 
 func newRestrictionError(err error, n *fsmpb.RestrictionNotice) error {
-	restricted := &chaterr.RestrictionError{Err: err, Reason: n.Reason}
+	roomID := ""
 	if n.Room != Everywhere {
-		restricted.RoomID = fmt.Sprint("r", n.Room)
+		roomID = fmt.Sprint("r", n.Room)
 	}
-	if n.EndTimeMs != 0 {
-		restricted.EndTime = time.UnixMilli(n.EndTimeMs)
-	}
-	return restricted
+	return chaterr.NewRestrictionError(err, roomID, n.EndTimeMs, n.Reason)
 }
 
 // newRejection returns the result of a command that was rejected and changes

@@ -27,7 +27,7 @@ func (r *reader) restrictionInForce(id RestrictionID) *fsmpb.Restriction {
 // clock.
 func (r *reader) hasEnded(rec *fsmpb.Restriction) bool {
 	end := rec.GetEndTimeMs()
-	return end != 0 && (end <= r.logTimeMS || (r.clock != nil && end <= r.clock.Now().UnixMilli()))
+	return end != 0 && (end <= r.logTimeMS || (r.clock != nil && end <= r.clock.NowMS()))
 }
 
 // putRestriction writes or replaces a record, with its entries in the lists.

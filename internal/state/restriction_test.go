@@ -198,7 +198,7 @@ func TestMute_WaitingMessage(t *testing.T) {
 
 type fixedClock time.Time
 
-func (c fixedClock) Now() time.Time { return time.Time(c) }
+func (c fixedClock) NowMS() int64 { return time.Time(c).UnixMilli() }
 
 // TestMute_CostsNoRead: the send of an unrestricted user reads what it has read
 // before there were mutes, also in a room in which others are muted.

@@ -3,14 +3,13 @@ package state
 import (
 	"cmp"
 	"iter"
-	"time"
 
 	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/internal/state/fsmpb"
 )
 
-// Clock tells the time of the cluster.
-type Clock interface{ Now() time.Time }
+// Clock tells the time of the cluster, in milliseconds since 1970.
+type Clock interface{ NowMS() int64 }
 
 // SetClock lets the view omit the restrictions that have ended since the last
 // log entry.

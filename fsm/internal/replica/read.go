@@ -14,10 +14,15 @@ import (
 func (r *Replica) View() (*state.View, error) {
 	v, err := r.options.FSM.View()
 	if err == nil {
-		v.SetClock(r)
+		v.SetClock(viewClock{r})
 	}
 	return v, err
 }
+
+// viewClock implements [state.Clock].
+type viewClock struct{ replica *Replica }
+
+func (c viewClock) NowMS() int64 { return c.replica.Now().UnixMilli() }
 
 // Applied returns the index of the last command that this node has applied.
 func (r *Replica) Applied() uint64 { return r.options.FSM.Applied() }

@@ -340,6 +340,15 @@ type RestrictionError struct {
 	Reason  string
 }
 
+// NewRestrictionError takes the end in milliseconds since 1970, or 0 for none.
+func NewRestrictionError(err error, roomID string, endTimeMS int64, reason string) *RestrictionError {
+	e := &RestrictionError{Err: err, RoomID: roomID, Reason: reason}
+	if endTimeMS != 0 {
+		e.EndTime = time.UnixMilli(endTimeMS)
+	}
+	return e
+}
+
 func (e *RestrictionError) Error() string {
 	if e.EndTime.IsZero() {
 		return fmt.Sprintf("%v; the restriction lasts until a moderator or an operator lifts it", e.Err)
