@@ -115,6 +115,7 @@ var reachProbes = map[protoreflect.Name][]string{
 		`"roomId": "$OWN", "user": "$USER", "role": "MEMBER_ROLE_BANNED"`,
 		`"roomId": "$OWN", "user": "$USER", "role": "MEMBER_ROLE_OWNER"`,
 		`"roomId": "$ROOM", "user": "helper", "role": "MEMBER_ROLE_NONE"`,
+		`"roomId": "$ROOM", "user": "$USER", "role": "MEMBER_ROLE_BANNED"`,
 	},
 	"PreviewChange": {
 		`"leaveRoom": {"roomId": "$ROOM"}`,

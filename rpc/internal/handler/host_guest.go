@@ -121,6 +121,14 @@ func (s *Service) checkGuestTarget(ctx context.Context, req any) error {
 		return nil
 	}
 
+	// The state checks a room first, so its error would tell a missing user from a
+	// hidden guest.
+	if _, namesRoom := req.(interface{ GetRoomId() string }); namesRoom {
+		if err := s.requireExistingUser(ctx, req, name); err != nil {
+			return err
+		}
+	}
+
 	return s.checkInState(ctx, req, func(v *state.View) error {
 		account, _ := v.AccountID(name) // IsGuest returns the error
 		if isGuest, err := v.IsGuest(account); !isGuest {
@@ -144,4 +152,23 @@ func (s *Service) checkGuestTarget(ctx context.Context, req any) error {
 		}
 		return err
 	})
+}
+
+// requireExistingUser returns ErrNoSuchUser unless a user has an account, or the
+// application knows the user.
+func (s *Service) requireExistingUser(ctx context.Context, req any, name string) error {
+	requireAccount := func(v *state.View) error {
+		if account, err := v.AccountID(name); account == 0 {
+			return cmp.Or(err, chaterr.ErrNoSuchUser)
+		}
+		return nil
+	}
+	if s.withView(requireAccount) == nil {
+		return nil
+	}
+
+	if user, err := s.lookUpHostUser(ctx, name); user.ID != "" || err != nil {
+		return err
+	}
+	return s.checkInState(ctx, req, requireAccount)
 }
