@@ -81,6 +81,8 @@ func hasUnknownFields[M proto.Message](m M) bool {
 			slices.ContainsFunc(m.MentionHistory, hasUnknownFields)
 	case *Operation:
 		nested = m.Result != nil && hasUnknownFields(m.Result)
+	case *Result:
+		nested = m.Restriction != nil && hasUnknownFields(m.Restriction)
 	case *SinkEvent:
 		nested = m.Effect != nil && hasUnknownFields(m.Effect)
 	case *SinkEvents:
