@@ -13,13 +13,14 @@ import (
 )
 
 // TestInbox: a backend closes a case over HTTP, and reopens it in Go. The case is
-// still unread then.
+// still unread then. It has three members, because in a room of two an unread
+// message would keep it open.
 func TestInbox(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := chattest.New(t, 1, withBackend(nil)...)
 		ctx := t.Context()
 		host := newBackend(t, c, hostKey, c.Nodes...)
-		must.Get(host.EnsureRoom(ctx, admin.Room{Key: "case", Members: []string{"ann", "tom"}}))
+		must.Get(host.EnsureRoom(ctx, admin.Room{Key: "case", Members: []string{"ann", "tom", "uma"}}))
 		must.Get(host.Post(ctx, client.ToKey("case"), client.Draft{Text: "a question"}))
 		expect := func(count int) {
 			t.Helper()

@@ -212,7 +212,7 @@ async function testLateStream() {
       await until(() => assert.notEqual(mirror.state, "loading"));
       throw new TypeError("no stream");
     }
-    // The cursor of the rooms is after this change, so no event reports it.
+    // The cursor of the rooms is after this change, but the account may lack it.
     if (url.endsWith("/ListRooms")) await ada.accounts.updateAccount({ hidePresence: true });
     return fetch(url, init);
   };
@@ -222,7 +222,6 @@ async function testLateStream() {
   const texts = () => mirror.get(key).messages.map((m) => m.text);
   await until(() => assert.deepEqual([mirror.state, texts()], ["lost", ["hello"]]));
   assert.deepEqual([...states], ["loading", "connecting", "lost"]);
-  assert.equal(mirror.account.privacy.hidePresence, true);
 
   await ben.messages.updateMessage({ roomId: key, seq: 1n, text: "edited" });
   await say(key, 1);
@@ -230,6 +229,7 @@ async function testLateStream() {
   isOpen = true;
   await until(() => assert.ok(mirror.get(added)));
   assert.deepEqual([mirror.state, texts(), mirror.get(key).room.unread], ["live", ["edited", "hello"], 2n]);
+  assert.equal(mirror.account.privacy.hidePresence, true);
   mirror.close();
 }
 
