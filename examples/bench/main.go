@@ -75,7 +75,7 @@ func parseArgs(args []string, helpOut io.Writer) (*comparison, error) {
 
 	warm := set.Duration("warm", 0, "time before a measurement")
 	duration := set.Duration("for", 0, "duration of a measurement")
-	repetitions := set.Int("reps", 0, "number of repetitions; the table has their medians")
+	repetitions := set.Int("reps", 0, "number of repetitions; the table has their ranges")
 	only := set.String("only", "", "`drivers` or columns to run, with commas, such as chat,nats or WebSocket")
 	skip := set.String("skip", "", "`profiles` that all leaves out, with commas")
 	set.StringVar(&c.texts, "texts", "", "`file` with one message in each line (default: $GOROOT/"+defaultTexts+")")

@@ -19,9 +19,9 @@ import (
 	"example.com/chat/internal/dev/must"
 )
 
-// TestFormatProfile_Medians expects the median of the ratios, which is not the
-// ratio of the medians, and empty cells for a system without the figure.
-func TestFormatProfile_Medians(t *testing.T) {
+// TestFormatProfile_Ranges expects the range of the ratios within a repetition,
+// and empty cells for a system without the figure.
+func TestFormatProfile_Ranges(t *testing.T) {
 	all := results{{series: series{"send", 1024, "etcd", "failed calls"}, value: 1}}
 	for repetition, values := range [][]float64{{1000, 2000}, {4000, 1000}, {20000, 10000}} {
 		for i, system := range []string{"chat", "NATS"} {
@@ -33,7 +33,7 @@ func TestFormatProfile_Medians(t *testing.T) {
 	want := `| figure | n | chat | NATS | etcd | chat / NATS | chat / etcd |
 |---|---|---|---|---|---|---|
 | failed calls | 1,024 |  |  | 1 |  |  |
-| send, per second | 1,024 | 4,000 | 2,000 |  | 2 |  |
+| send, per second | 1,024 | 1,000–20,000 | 1,000–10,000 |  | 0.5–4 |  |
 `
 	if got := formatProfile(must.Get(harness.FindProfile("send")), all); got != want {
 		t.Errorf("got\n%swant\n%s", got, want)

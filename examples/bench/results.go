@@ -109,7 +109,7 @@ func (all results) values(s series) (values []float64) {
 }
 
 // ratios divides the values of each repetition. These were measured at nearly
-// the same time, so the median varies less than the ratio of the medians.
+// the same time, so their ratio varies less than the values.
 func (all results) ratios(dividend, divisor series) (ratios []float64) {
 	for _, a := range all {
 		if a.series != dividend {

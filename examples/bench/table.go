@@ -31,7 +31,7 @@ func formatProfile(p harness.Profile, all results) string {
 	return formatSystems(all, p.Name, systems)
 }
 
-// formatSystems returns a table with the median of each system, and the ratio
+// formatSystems returns a table with the range of each system, and of the ratio
 // of the first system to each other system.
 func formatSystems(all results, profile string, systems []string) string {
 	header := append([]string{"figure", "n"}, systems...)
@@ -44,14 +44,14 @@ func formatSystems(all results, profile string, systems []string) string {
 		for _, n := range all.sizes() {
 			cells := []string{figure, chart.FormatNumber(float64(n))}
 			for _, system := range systems {
-				cells = append(cells, chart.FormatNumber(all.median(series{profile, n, system, figure})))
+				cells = append(cells, formatRange(all.values(series{profile, n, system, figure})))
 			}
 			if strings.Join(cells[2:], "") == "" { // no system has the figure at this size
 				continue
 			}
 			for _, other := range systems[1:] {
 				ratios := all.ratios(series{profile, n, systems[0], figure}, series{profile, n, other, figure})
-				cells = append(cells, chart.FormatNumber(median(ratios)))
+				cells = append(cells, formatRange(ratios))
 			}
 			text += formatCells(cells...)
 		}
@@ -59,7 +59,7 @@ func formatSystems(all results, profile string, systems []string) string {
 	return text
 }
 
-// formatSizes returns a table for one system, with the median at each size.
+// formatSizes returns a table for one system, with the range at each size.
 func formatSizes(all results, s series) string {
 	header := []string{"figure"}
 	for _, n := range all.sizes() {
@@ -70,11 +70,21 @@ func formatSizes(all results, s series) string {
 	for _, s.figure = range distinct(all, func(r result) string { return r.figure }) {
 		cells := []string{s.figure}
 		for _, s.n = range all.sizes() {
-			cells = append(cells, chart.FormatNumber(all.median(s)))
+			cells = append(cells, formatRange(all.values(s)))
 		}
 		text += formatCells(cells...)
 	}
 	return text
+}
+
+// formatRange returns the smallest and the largest value, or one number if they
+// look the same.
+func formatRange(values []float64) string {
+	if len(values) == 0 {
+		return ""
+	}
+	ends := []string{chart.FormatNumber(slices.Min(values)), chart.FormatNumber(slices.Max(values))}
+	return strings.Join(slices.Compact(ends), "–")
 }
 
 func formatHeader(cells ...string) string {

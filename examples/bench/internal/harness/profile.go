@@ -172,7 +172,7 @@ var Profiles = []Profile{
 			PostgreSQL use its primary.`,
 		Systems:     []System{chat, nats, postgres, notifying},
 		Sync:        cloudSync,
-		N:           senders,
+		N:           []int{1, 16, 256, 1024},
 		Warm:        500 * time.Millisecond,
 		For:         sendTime,
 		Repetitions: 3,
@@ -292,7 +292,7 @@ var Profiles = []Profile{
 		Systems:     []System{chat, nats, etcd},
 		N:           []int{5},
 		Warm:        2 * time.Second,
-		Repetitions: 1,
+		Repetitions: 2,
 		run:         withStore(storeRun.measureFailovers),
 	},
 	{
@@ -408,7 +408,7 @@ var Profiles = []Profile{
 		N:           []int{1_000_000},
 		Warm:        2 * time.Second,
 		For:         8 * time.Second,
-		Repetitions: 1,
+		Repetitions: 2,
 		NeedsTexts:  true,
 	},
 }
