@@ -25,7 +25,7 @@ func TestComponents_FirstLoad(t *testing.T) {
 	// Only the test's own script imports client.js.
 	a.run(`globalThis.scripts = () => performance.getEntriesByType("resource").filter((r) => /\/chat\/ui.*\.js$/.test(r.name));
 	  globalThis.hasLoaded = (name) => scripts().some((r) => r.name.includes(name))`)
-	a.expect(`scripts().map((r) => r.name.match(/(\w+)[^/]*$/)[1]).sort()`, "chunk,chunk,formatting,index,ui,views")
+	a.expect(`scripts().map((r) => r.name.match(/(\w+)[^/]*$/)[1]).sort()`, "chunk,chunk,formatting,index,ui")
 
 	// client.js recognizes the errors of the components' client.
 	a.expect(`ui.session.client.rooms.getRoom({ roomId: "none" }).catch(reason)`, "NO_SUCH_ROOM")

@@ -13,7 +13,7 @@ process.chdir(dirname(fileURLToPath(import.meta.url)));
 
 const dist = "../ui/dist";
 const main = "ui/index.ts";
-const views = "ui/elements/views.ts";
+const views = "ui/elements/provideviews.ts";
 
 const common = {
   absWorkingDir: process.cwd(),
@@ -60,14 +60,13 @@ const [index, ...chunks] = listLoad(ui, main);
 const imports = chunks.map((name) => `import "./${name}";\n`).join("");
 files.set("ui.js", `${summarizeLicenses(ui)}${imports}export * from "./${index}";\n`);
 
-// Likewise, the import() of the views names their chunk.
-const [viewsIndex, ...viewsChunks] = listLoad(ui, `lazy:${views}`).filter((name) => !chunks.includes(name));
-const importOf = (name) => `import("./${basename(name)}")`;
-const together = [...viewsChunks.map((name) => `${importOf(name)}.catch(()=>{})`), importOf(viewsIndex)];
-for (const name of chunks) files.set(name, files.get(name).replace(importOf(viewsIndex), `(${together})`));
+// The file of the views only imports their chunk, so the page does that itself.
+const [viewsIndex, viewsChunk] = listLoad(ui, `lazy:${views}`).filter((name) => !chunks.includes(name));
+for (const name of chunks) files.set(name, files.get(name).replace(basename(viewsIndex), basename(viewsChunk)));
+files.delete(viewsIndex);
 
 files.set("ui/licenses.txt", listPackages(client, ui).map(licenseNotice).join("\n\n"));
-for (const name of ["client.js", ...chunks, ...viewsChunks])
+for (const name of ["client.js", ...chunks, viewsChunk])
   files.set(`${name}.br`, compress(files.get(name), `${dist}/${name}.br`));
 
 rmSync(dist, { recursive: true, force: true });

@@ -14,5 +14,5 @@
   marked: MIT
   temml: MIT
 */
-import "./ui/chunk-FVTHMU7J.js";
-export * from "./ui/index-BAUPCMU3.js";
+import "./ui/chunk-MW2XIVDQ.js";
+export * from "./ui/index-C7EA2HWS.js";

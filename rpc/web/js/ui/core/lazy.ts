@@ -9,7 +9,7 @@ const patience = 3000;
 const failures: Record<string, number> = {};
 
 /**
- * retry takes each import() of the elements. Older browsers remember a failed
+ * retry takes each import() but that of the views. Older browsers remember a failed
  * import until a reload, so retry asks for the URL in the error with another
  * fragment. That cannot cure a failed dependency, so lazy modules must share no
  * code but that of the first load and of the views.

@@ -1,14 +1,11 @@
-import { retry } from "../core/lazy.ts";
 import { t } from "../core/locale.ts";
 import { session } from "../core/session.ts";
 import { renderNotice, renderWaiting } from "../widgets/notice.ts";
+import { views, type Views } from "./loadedviews.ts";
 
-type Views = typeof import("./views.ts");
+export { views };
 
-/** views is the module views.ts, once it has arrived. */
-export let views: Views | undefined;
-
-/** viewsSettled is set while that module is loading. It never rejects. */
+/** viewsSettled is set while the views are loading. It never rejects. */
 export let viewsSettled: Promise<void> | undefined;
 
 let hasFailed = false;
@@ -29,8 +26,9 @@ export function requestViews() {
 
 async function importViews() {
   try {
-    views = await retry(import("./views.ts"));
-    for (const resolve of waiting.splice(0)) resolve(views);
+    // Without retry, whose copy of the module would not be the one that later modules import.
+    await import("./provideviews.ts");
+    for (const resolve of waiting.splice(0)) resolve(views!);
   } catch {
     hasFailed = true;
     addEventListener("online", loadViews, { once: true });

@@ -1,4 +1,4 @@
-import{A as m,f as e,g as u,j as t,k as c,l as a,m as s,q as n,r,t as i,u as p,y as d}from"./chunk-FVTHMU7J.js";var v=e(btoa(`
+import{A as d,C as m,h as e,i as u,l as t,m as c,n as a,o as s,s as n,t as r,v as i,w as p}from"./chunk-MW2XIVDQ.js";var v=e(btoa(`
 raftchat/admin/v1/admin.protoraftchat.admin.v1"\xD1
 ManagedAccount%
 \x07account (\v2.raftchat.v1.Account

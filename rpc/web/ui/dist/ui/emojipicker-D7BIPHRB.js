@@ -1,4 +1,4 @@
-import{k as q}from"./chunk-F3UAB4L7.js";import{Ba as r,Ka as j,Qa as z,Ra as m,T as v,U as c,W as s,ia as x,mc as h,nc as p}from"./chunk-FVTHMU7J.js";var $=[`\u{1F600}||grinning|face cheerful cheery grin happy laugh nice smile smiling teeth
+import{j as q}from"./chunk-VJZJQ6V3.js";import{Da as r,Ma as j,Sa as z,Ta as m,V as v,W as c,Y as s,ka as x,oc as h,pc as p}from"./chunk-MW2XIVDQ.js";var $=[`\u{1F600}||grinning|face cheerful cheery grin happy laugh nice smile smiling teeth
 \u{1F603}||smiley|grinning face with big eyes awesome grin happy mouth open smile smiling teeth yay
 \u{1F604}||smile|grinning face with smiling eyes eye grin happy laugh lol mouth open
 \u{1F601}||grin|beaming face with smiling eyes eye grinning happy nice smile teeth

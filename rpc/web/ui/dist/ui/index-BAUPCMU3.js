@@ -1,1 +1,0 @@
-import{Ac as h,Ba as e,Bc as i,Cc as j,Dc as k,Ec as l,_b as f,ta as a,va as b,wa as c,ya as d,zc as g}from"./chunk-FVTHMU7J.js";export{g as ChatAdmin,h as ChatApp,j as ChatPopup,i as ChatRoom,k as ChatRoomList,l as ChatUnread,d as addStrings,b as configure,c as logout,f as registerCard,a as session,e as t};

@@ -1,0 +1,1 @@
+import{Aa as d,Bc as g,Cc as h,Da as e,Dc as i,Ec as j,Fc as k,Gc as l,ac as f,va as a,xa as b,ya as c}from"./chunk-MW2XIVDQ.js";export{g as ChatAdmin,h as ChatApp,j as ChatPopup,i as ChatRoom,k as ChatRoomList,l as ChatUnread,d as addStrings,b as configure,c as logout,f as registerCard,a as session,e as t};

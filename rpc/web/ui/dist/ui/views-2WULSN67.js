@@ -1,1 +1,0 @@
-import{$ as f,A as r,Q as m,R as p,S as t,W as i,Z as e,c as o}from"./chunk-F3UAB4L7.js";import"./chunk-FVTHMU7J.js";export{t as announce,i as completeText,o as onDemand,e as panelOf,f as roomOf,m as showPending,p as showStranded,r as upload};
