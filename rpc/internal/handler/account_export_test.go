@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/alecthomas/assert/v2"
 	"go.uber.org/zap"
@@ -146,7 +147,7 @@ func (s storedRecords) describe(account uint64) (lines []string) {
 // has the same data as the stored records.
 func TestExport(t *testing.T) {
 	kinds := map[string]bool{}
-	randomized.Run(t, randomized.Seeds{Count: heavy.Choose(2, 40)}, func(t *testing.T, seed uint64) {
+	check := func(t *testing.T, seed uint64) {
 		h := newTestHost(t, zap.NewNop())
 		g := statetest.NewGenerator(seed)
 		g.KeepAccounts = seed%2 == 0
@@ -186,6 +187,11 @@ func TestExport(t *testing.T) {
 				t.Fatalf("account %d:\ngot  %v\nwant %v", account, got, want)
 			}
 		}
+	}
+
+	// The generator uses the times of the entries, so only fake time repeats a seed.
+	randomized.Run(t, randomized.Seeds{Count: heavy.Choose(4, 40)}, func(t *testing.T, seed uint64) {
+		synctest.Test(t, func(t *testing.T) { check(t, seed) })
 	})
 
 	if want := new(chatpb.ExportRecord).ProtoReflect().Descriptor().Fields().Len(); randomized.IsFixed() && len(kinds) != want {
