@@ -102,7 +102,8 @@ func (k *commandKind) newestField() (level uint32) {
 
 // DryRun returns the error with which the state would reject a command if the
 // cluster had a higher level, or nil. It changes nothing. nowMS is the time of
-// the cluster. This binary must support the command and the level.
+// the cluster. This binary must support the command and the level. A ban whose
+// time has come still counts, until the next entry ends it.
 func (v *View) DryRun(c *Command, level uint32, nowMS int64) error {
 	return v.newDryRun(level, nowMS).dryRun(c)
 }

@@ -179,11 +179,12 @@ func TestDryRun(t *testing.T) {
 			for _, c := range h.randomCommands(g) {
 				v := must.Get(h.state.NewView(func() {}))
 				got := v.DryRun(c, CurrentLevel, h.nowMS)
+				isEndDue := v.RestrictionEndMS() != 0 && v.RestrictionEndMS() <= h.nowMS
 				must.Do(v.Close())
 
 				results := h.applyEntry(c)
 				g.Learn([]*Command{c}, results)
-				if want := Err(results[0]); fmt.Sprint(got) != fmt.Sprint(want) {
+				if want := Err(results[0]); !isEndDue && fmt.Sprint(got) != fmt.Sprint(want) {
 					t.Fatalf("%v: got %v, want %v", c.Kind, got, want)
 				}
 			}
