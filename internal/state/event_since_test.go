@@ -167,6 +167,11 @@ func (c *clientState) add(events []Event) {
 				continue
 			}
 
+			// An import can add replies to old messages, so the client reads those again.
+			if e.Imported {
+				maps.DeleteFunc(objects, func(what, _ string) bool { return strings.HasPrefix(what, "message ") })
+			}
+
 			// The client lists the members again.
 			maps.DeleteFunc(objects, func(what, _ string) bool { return strings.HasPrefix(what, "member ") })
 
@@ -318,7 +323,7 @@ func formatEvents(events []Event) (lines []string) {
 // the state changes, knows the same in the end as a reader of all live events.
 func TestEventsSince_ChangesBetweenPages(t *testing.T) {
 	received := 0
-	randomized.Run(t, randomized.Seeds{Count: 5}, func(t *testing.T, seed uint64) {
+	randomized.Run(t, randomized.Seeds{Count: 5, Regressions: []uint64{270110000035}}, func(t *testing.T, seed uint64) {
 		limitActiveRooms(t, int(seed%5))
 		limitMemberEvents(t, seed%2*2)
 		h := newHarness(t)
