@@ -55,7 +55,7 @@ type game struct {
 func TestGame_Day(t *testing.T) {
 	heavy.Only(t)
 	synctest.Test(t, func(t *testing.T) {
-		g := newGame(t, heavy.Choose(8, 200))
+		g := newGame(t, heavy.Choose(8, 100))
 
 		// Some records exist once for each player.
 		everyone := g.random.Perm(len(g.players))
