@@ -169,6 +169,19 @@ func TestRequiredLevel(t *testing.T) {
 	}
 }
 
+// endDueRestrictions does what the leader does when the end of a restriction has come.
+func (h *harness) endDueRestrictions() {
+	for {
+		v := must.Get(h.state.NewView(func() {}))
+		end := v.RestrictionEndMS()
+		must.Do(v.Close())
+		if end == 0 || end > h.nowMS {
+			return
+		}
+		h.applyEntry(must.Get(NewCommand(Actor{}, nil, &ExpireRestrictions{})))
+	}
+}
+
 // TestDryRun: for random commands, a dry run has the error that the command
 // then has in the log, and leaves no trace in the state.
 func TestDryRun(t *testing.T) {
@@ -177,14 +190,14 @@ func TestDryRun(t *testing.T) {
 		g := statetest.NewGenerator(seed)
 		for range 400 {
 			for _, c := range h.randomCommands(g) {
+				h.endDueRestrictions()
 				v := must.Get(h.state.NewView(func() {}))
 				got := v.DryRun(c, CurrentLevel, h.nowMS)
-				isEndDue := v.RestrictionEndMS() != 0 && v.RestrictionEndMS() <= h.nowMS
 				must.Do(v.Close())
 
 				results := h.applyEntry(c)
 				g.Learn([]*Command{c}, results)
-				if want := Err(results[0]); !isEndDue && fmt.Sprint(got) != fmt.Sprint(want) {
+				if want := Err(results[0]); fmt.Sprint(got) != fmt.Sprint(want) {
 					t.Fatalf("%v: got %v, want %v", c.Kind, got, want)
 				}
 			}
