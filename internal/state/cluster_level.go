@@ -102,13 +102,13 @@ func (k *commandKind) newestField() (level uint32) {
 
 // DryRun returns the error with which the state would reject a command if the
 // cluster had a higher level, or nil. It changes nothing. nowMS is the time of
-// the cluster. This binary must support the command and the level. A ban whose
-// time has come still counts, until the next entry ends it.
+// the cluster. This binary must support the command and the level.
 func (v *View) DryRun(c *Command, level uint32, nowMS int64) error {
 	return v.newDryRun(level, nowMS).dryRun(c)
 }
 
-// newDryRun returns a tx that reads the view, and whose writes go nowhere.
+// newDryRun returns a tx that reads the view, and whose writes go nowhere. It
+// finds the state that the first command of the next entry would find.
 func (v *View) newDryRun(level uint32, nowMS int64) *tx {
 	meta := proto.CloneOf(v.meta)
 	meta.Index++
@@ -125,15 +125,16 @@ func (v *View) newDryRun(level uint32, nowMS int64) *tx {
 		names:            newNameCaches(),
 		importFilter:     importFilter{size: importFilterWords},
 	}
-	b := &Batch{state: s, meta: meta, hasSinks: meta.HasSinks}
+	b := &Batch{state: s, pebbleBatch: new(pebble.Batch), meta: meta, hasSinks: meta.HasSinks}
 	t := &b.tx
 	t.batch = b
 	t.reader = reader{
 		store:   v.store,
 		cache:   s.cache,
 		records: &s.scratch.records,
-		written: &writtenRecords{batch: new(pebble.Batch)},
+		written: &writtenRecords{batch: b.pebbleBatch},
 	}
+	t.err = b.endDueRestrictions()
 	t.freeResults = make([]Result, 1)
 	return t
 }

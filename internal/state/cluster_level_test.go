@@ -169,28 +169,14 @@ func TestRequiredLevel(t *testing.T) {
 	}
 }
 
-// endDueRestrictions does what the leader does when the end of a restriction has come.
-func (h *harness) endDueRestrictions() {
-	for {
-		v := must.Get(h.state.NewView(func() {}))
-		end := v.RestrictionEndMS()
-		must.Do(v.Close())
-		if end == 0 || end > h.nowMS {
-			return
-		}
-		h.applyEntry(must.Get(NewCommand(Actor{}, nil, &ExpireRestrictions{})))
-	}
-}
-
 // TestDryRun: for random commands, a dry run has the error that the command
 // then has in the log, and leaves no trace in the state.
 func TestDryRun(t *testing.T) {
-	randomized.Run(t, randomized.Seeds{Count: 3}, func(t *testing.T, seed uint64) {
+	randomized.Run(t, randomized.Seeds{Count: 3, Regressions: []uint64{270110000003}}, func(t *testing.T, seed uint64) {
 		h := newHarness(t)
 		g := statetest.NewGenerator(seed)
 		for range 400 {
 			for _, c := range h.randomCommands(g) {
-				h.endDueRestrictions()
 				v := must.Get(h.state.NewView(func() {}))
 				got := v.DryRun(c, CurrentLevel, h.nowMS)
 				must.Do(v.Close())

@@ -276,6 +276,20 @@ func TestBan_Ends(t *testing.T) {
 	r.mustApply(Actor{}, login)
 }
 
+// TestBan_EndsInPreview: a preview has the result of the next entry, which first
+// ends the bans whose time has come.
+func TestBan_EndsInPreview(t *testing.T) {
+	r := newTeamOf(newHarness(t), PublicRoom)
+	r.mustApply(r.alice, r.restriction(Ban, "eve", 1))
+	ban := r.expecting(r.alice, &SetRole{Room: r.room, Name: "eve", Role: RoleBanned}, &Expectation{})
+	assert.Equal(t, RoleBanned, must.Get(r.newView().Preview(ban, r.nowMS)).Expected.Role)
+
+	r.nowMS += minuteMS
+	ban.Expected = must.Get(r.newView().Preview(ban, r.nowMS)).Expected
+	assert.Equal(t, 1, r.countRecords(keyRestriction), "the preview has changed the state")
+	assert.NoError(t, Err(r.applyEntry(ban)[0]))
+}
+
 // TestBan_KeepsRoom: the end of a ban could bring back neither a room nor its
 // ownership.
 func TestBan_KeepsRoom(t *testing.T) {
