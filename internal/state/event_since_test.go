@@ -136,12 +136,12 @@ func (c *clientState) add(events []Event) {
 		case AccountChanged:
 			c.private["profile"] = e.Object.(Account).DisplayName
 		case MessageSent:
-			objects[fmt.Sprint("message ", e.Seq)] = formatMessage(e)
+			storeMessage(objects, e)
 			if e.Account == c.account {
 				c.read[e.Room] = e.Seq
 			}
 		case MessageChanged:
-			objects[fmt.Sprint("message ", e.Seq)] = formatMessage(e)
+			storeMessage(objects, e)
 		case MemberChanged:
 			m := e.Object.(Member)
 			objects[fmt.Sprint("member ", m.Account)] = fmt.Sprint(m.Name, m.Role)
@@ -156,6 +156,7 @@ func (c *clientState) add(events []Event) {
 			r := e.Object.(Room)
 			for seq := range r.FirstSeq {
 				delete(objects, fmt.Sprint("message ", seq))
+				delete(objects, fmt.Sprint("thread ", seq))
 				c.read[e.Room] = max(c.read[e.Room], seq) // removed messages count as read
 			}
 			if r.DeleteTimeMS != 0 {
@@ -167,9 +168,9 @@ func (c *clientState) add(events []Event) {
 				continue
 			}
 
-			// An import can add replies to old messages, so the client reads those again.
+			// An import can add replies to old messages, so the client reads their threads again.
 			if e.Imported {
-				maps.DeleteFunc(objects, func(what, _ string) bool { return strings.HasPrefix(what, "message ") })
+				maps.DeleteFunc(objects, func(what, _ string) bool { return strings.HasPrefix(what, "thread ") })
 			}
 
 			// The client lists the members again.
@@ -212,12 +213,15 @@ func messageOf(e Event) Message {
 	}
 }
 
-// formatMessage returns the state of a message in an event.
-func formatMessage(e Event) string {
+// storeMessage stores the message of an event, and the summary of its thread as
+// an object of its own.
+func storeMessage(objects map[string]string, e Event) {
 	m := messageOf(e)
-	m.Position = Position{}
-	m.Room = 0
-	return fmt.Sprint(m)
+	objects[fmt.Sprint("thread ", e.Seq)] = fmt.Sprint(m.Thread, m.ThreadReplies, m.ThreadReplyTimeMS)
+
+	m.Position, m.Room = Position{}, 0
+	m.Thread, m.ThreadReplies, m.ThreadReplyTimeMS = 0, 0, 0
+	objects[fmt.Sprint("message ", e.Seq)] = fmt.Sprint(m)
 }
 
 // checkSameState compares what a client knows from all live events with what it
