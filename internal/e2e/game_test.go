@@ -69,6 +69,7 @@ func TestGame_Day(t *testing.T) {
 		var kills sync.WaitGroup
 		for i := range matches {
 			if i%heavy.Choose(25, 1000) == 10 {
+				t.Logf("match %d of %d", i, matches)
 				kills.Wait()
 				kills.Go(g.killLeader)
 			}
