@@ -60,44 +60,71 @@ func TestGuest_OwnAccount(t *testing.T) {
 	})
 }
 
+// withDirectory gives a helpDesk a public directory. Only LookupUser knows the
+// guest "absent" and the employee "newcomer".
+func withDirectory(o *chat.Options) {
+	users := map[string]chat.Identity{"sam": {ID: "sam"}, "newcomer": {ID: "newcomer"}, "absent": {ID: "absent", Guest: true}}
+	o.PublicDirectory = true
+	o.LookupUser = func(_ context.Context, id string) (chat.Identity, error) { return users[id], nil }
+}
+
+// checkLikeMissingUsers expects that no method lets "joe" tell some users from
+// one who does not exist.
+func (d helpDesk) checkLikeMissingUsers(t *testing.T, users ...string) {
+	joe := d.Client("joe")
+	own := must.Get(joe.CreatePrivateRoom(t.Context(), "own"))
+	must.Get(joe.Send(t.Context(), client.ToRoom(own.ID), client.Draft{Text: "hello"}))
+
+	conn := dialRaw(t, d.Cluster, d.Nodes[0]).cc
+	for _, method := range userMethods() {
+		for _, probe := range expandTargets(reachProbes[method.Name()]) {
+			if !strings.Contains(probe, "$USER") {
+				continue
+			}
+
+			probe = strings.ReplaceAll(probe, "$OWN", own.ID)
+			want := probeGoal{user: "nobody", room: d.room.ID}.call(t, conn, method, probe)
+			for _, user := range users {
+				if got := (probeGoal{user: user, room: d.room.ID}).call(t, conn, method, probe); got != want {
+					t.Errorf("%s {%s} with %s: got %s, want %s", method.Name(), probe, user, got, want)
+				}
+			}
+		}
+	}
+}
+
 // TestGuest_Hidden: with a public directory, each method treats a guest whom the
 // caller has not met like a missing user. That includes a guest without an
 // account, whom only LookupUser knows.
 func TestGuest_Hidden(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx := t.Context()
-		d := newHelpDesk(t, func(o *chat.Options) {
-			o.PublicDirectory = true
-			o.LookupUser = func(_ context.Context, id string) (chat.Identity, error) {
-				return map[string]chat.Identity{"sam": {ID: "sam"}, "absent": {ID: "absent", Guest: true}}[id], nil
-			}
-		})
-		joe := d.Client("joe")
-		own := must.Get(joe.CreatePrivateRoom(ctx, "own"))
-		must.Get(joe.Send(ctx, client.ToRoom(own.ID), client.Draft{Text: "hello"}))
-
-		conn := dialRaw(t, d.Cluster, d.Nodes[0]).cc
-		for _, method := range userMethods() {
-			for _, probe := range expandTargets(reachProbes[method.Name()]) {
-				if !strings.Contains(probe, "$USER") {
-					continue
-				}
-
-				probe = strings.ReplaceAll(probe, "$OWN", own.ID)
-				want := probeGoal{user: "nobody"}.call(t, conn, method, probe)
-				for _, guest := range []string{"vera", "absent"} {
-					got := probeGoal{user: guest}.call(t, conn, method, probe)
-					assert.Equal(t, want, got, "%s {%s} with %s", method.Name(), probe, guest)
-				}
-			}
-		}
+		d := newHelpDesk(t, withDirectory)
+		d.checkLikeMissingUsers(t, "vera", "absent")
 
 		var listed []string
-		for a, err := range joe.SearchAccounts(ctx, "") {
+		for a, err := range d.Client("joe").SearchAccounts(ctx, "") {
 			assert.NoError(t, err)
 			listed = append(listed, a.Name)
 		}
 		assert.Equal(t, []string{"joe", "sam"}, listed)
+	})
+}
+
+// TestGuest_HiddenByAuthorizer: an Authorizer that keeps a caller from other
+// users also keeps the caller from learning which of them exist, or are guests.
+func TestGuest_HiddenByAuthorizer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := newHelpDesk(t, func(o *chat.Options) {
+			withDirectory(o)
+			o.Authorizer = func(_ context.Context, a chat.Action) error {
+				if a.Target != "" && a.Target != a.User {
+					return chat.Reject("not in your team")
+				}
+				return nil
+			}
+		})
+		d.checkLikeMissingUsers(t, "vera", "absent", "sam", "newcomer")
 	})
 }
 

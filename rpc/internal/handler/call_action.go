@@ -76,16 +76,13 @@ func (s *Service) authorizeByHook(ctx context.Context, method string, req any) (
 	if err := s.checkReach(ctx, req); err != nil {
 		return nil, err
 	}
-	if err := s.checkGuestTarget(ctx, req); err != nil {
-		return nil, err
-	}
 
 	hasHooks := s.options.Authorizer != nil || s.options.BeforeCommit != nil
 	if isPrivileged(ctx) || !hasHooks {
 		if _, err := s.findRequestedRoom(ctx, req); err != nil { // only for its wait
 			return nil, err
 		}
-		return ctx, s.ensureTargetAccount(ctx, req)
+		return ctx, s.prepareTarget(ctx, req)
 	}
 
 	if size := proto.Size(req.(proto.Message)); size > maxActionBytes {
@@ -116,7 +113,17 @@ func (s *Service) authorizeByHook(ctx context.Context, method string, req any) (
 			return ctx, call.reject(ctx, err, req)
 		}
 	}
-	return ctx, s.ensureTargetAccount(ctx, req)
+	return ctx, s.prepareTarget(ctx, req)
+}
+
+// prepareTarget checks the user whom a request names, and creates the account.
+// It runs after the Authorizer, so that a denied caller cannot tell missing
+// users, guests and other users apart.
+func (s *Service) prepareTarget(ctx context.Context, req any) error {
+	if err := s.checkGuestTarget(ctx, req); err != nil {
+		return err
+	}
+	return s.ensureTargetAccount(ctx, req)
 }
 
 func (s *Service) callAuthorizer(ctx context.Context, a Action) error {
