@@ -25,7 +25,7 @@ func watchMinute(t *testing.T, isLarge bool, sender *chatpb.Profile) map[string]
 	synctest.Test(t, func(t *testing.T) {
 		m := &chatpb.Message{RoomId: "room", Seq: 1, Sender: "bob", SenderProfile: sender}
 		responses := map[string]proto.Message{
-			"ListRooms":    &chatpb.ListRoomsResponse{Rooms: []*chatpb.Room{{Id: "room", Unread: 1}}},
+			"GetRoom":      &chatpb.GetRoomResponse{Room: &chatpb.Room{Id: "room", Unread: 1}},
 			"ListMessages": &chatpb.ListMessagesResponse{Messages: []*chatpb.Message{m}},
 		}
 
