@@ -158,6 +158,26 @@ func TestGuest_NoNewRooms(t *testing.T) {
 	}
 }
 
+// TestGuest_BanAfterSignUp: a guest learns the reason of a ban, but the cookie of
+// a guest who has signed up no longer stands for that user.
+func TestGuest_BanAfterSignUp(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx := t.Context()
+		d := newHelpDesk(t, func(*chat.Options) {})
+		must.Get(d.Client("vera").OwnAccount(ctx))
+		must.Get(d.Client("cookie:walt").OwnAccount(ctx))
+		must.Get(d.host.EnsureRoom(ctx, admin.Room{Key: "help", Members: []string{"absent"}}))
+
+		for guest, want := range map[string]string{"vera": "", "walt": "fraud", "absent": "fraud"} {
+			must.Get(d.host.Ban(ctx, admin.Everywhere, guest, time.Hour, "fraud"))
+			_, err := d.Client("cookie:" + guest).OwnAccount(ctx)
+			ban, _ := client.RestrictionOf(err)
+			assert.Error(t, err)
+			assert.Equal(t, want, ban.Reason, "%s gets %v", guest, err)
+		}
+	})
+}
+
 // TestGuest_Promotion: after UpdateAccount with PERSON, the old cookie has no
 // access, and the user finds the room after the lifetime of a guest.
 func TestGuest_Promotion(t *testing.T) {

@@ -77,6 +77,18 @@ func (s *Service) ensureKind(ctx context.Context, a state.Account, user Identity
 	return a, err
 }
 
+// disabledError returns the error for a call as the user of a disabled account.
+// The credentials of a guest who has signed up do not reveal that user's ban.
+func (s *Service) disabledError(a state.Account, user Identity) error {
+	return s.withView(func(v *state.View) error {
+		mayBeGuest, err := v.MayBeGuest(a.ID)
+		if user.Guest && !mayBeGuest {
+			return cmp.Or(err, errNoGuest)
+		}
+		return a.DisabledError()
+	})
+}
+
 // hidesGuests reports whether a call is that of a user of the application. No
 // option lets these users search for guests, or start a conversation with one.
 func (s *Service) hidesGuests(ctx context.Context) bool {

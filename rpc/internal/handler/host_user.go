@@ -160,7 +160,7 @@ func (s *Service) ensureEnabledAccount(ctx context.Context, user Identity, authe
 			a, err = s.ensureHostAccount(ctx, user, authenticated)
 		}
 		if a.Disabled {
-			err = a.DisabledError()
+			err = s.disabledError(a, user)
 		}
 	}
 	return a, err
