@@ -324,6 +324,26 @@ func TestRestrict_LateAfterSetRole(t *testing.T) {
 	assert.NoError(t, Err(r.apply(r.alice, lateRepeat, ban("eve"))), "it undoes nothing")
 }
 
+// TestRestrict_LiftOfStranger: a lift that finds nothing still stops an older
+// restriction, but does not show the room to its user.
+func TestRestrict_LiftOfStranger(t *testing.T) {
+	for _, kind := range []RestrictionKind{Mute, Ban} {
+		r := newTeam(t)
+		stranger := r.addUser("stranger")
+		knowsRoom := func() bool { return must.Get(r.newView().KnowsRoom(stranger.Account, r.room)) }
+		restrict := &AdminRestrict{Restrict: r.restriction(kind, "stranger", 10)}
+
+		late := r.newULID()
+		r.nowMS += minuteMS
+		r.mustApply(Actor{}, &AdminRestrict{Restrict: r.lift(kind, "stranger")})
+		r.checkRejected(Actor{}, late, restrict, chaterr.ErrOperationTooOld)
+		assert.False(t, knowsRoom())
+
+		r.mustApply(Actor{}, restrict)
+		assert.True(t, knowsRoom())
+	}
+}
+
 func TestRestrict_LateCalls(t *testing.T) {
 	for _, kind := range []RestrictionKind{Mute, Ban} {
 		for _, isEverywhere := range []bool{false, true} {

@@ -297,9 +297,16 @@ func (v *View) RoomsOf(account uint64) ([]uint64, error) {
 }
 
 // KnowsRoom reports whether an account is or was a member of a room, or was
-// invited to it.
+// invited to it or restricted in it.
 func (v *View) KnowsRoom(account, room uint64) (bool, error) {
-	return v.member(account, room) != nil, v.err
+	m := v.member(account, room)
+	return m != nil && !hasOnlyLift(m), v.err
+}
+
+// hasOnlyLift reports whether a Member record only has the time of a command that
+// found no restriction to lift. Its account was not told of that command.
+func hasOnlyLift(m *fsmpb.Member) bool {
+	return hasOnlyRole(m) && m.ChangeIndex == 0 && m.RestrictionIndex == 0
 }
 
 // Member is the data of a member that a View returns.
