@@ -164,6 +164,36 @@ func TestRestrictions_RestoreAndMove(t *testing.T) {
 	})
 }
 
+// TestModeration_DeniedPreview: the Authorizer learns the room and the user of an
+// operator's preview, and a denied preview creates no account.
+func TestModeration_DeniedPreview(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx := t.Context()
+		c := chattest.New(t, 1, withAdmin, chattest.WithLogin(withHostToken), chattest.WithOptions(func(_ int, o *chat.Options) {
+			o.Authenticator = authenticateHostUser
+			o.LookupUser = func(_ context.Context, id string) (chat.Identity, error) { return chat.Identity{ID: id}, nil }
+			o.Authorizer = func(_ context.Context, a chat.Action) error {
+				if a.RoomKey == "world" && a.Target == "newcomer" {
+					return chat.Reject("not in your team")
+				}
+				return nil
+			}
+		}))
+		app := c.Leader().Admin()
+		world := newWorld(t, app)
+		must.Get(app.UpdateAccount(ctx, &adminpb.UpdateAccountRequest{User: "mod", Operator: new(true)}))
+
+		previewBan := func(user string) error {
+			ban := &adminpb.SetRoleRequest{RoomId: world, User: user, Role: chatpb.MemberRole_MEMBER_ROLE_BANNED}
+			change := &adminpb.PreviewChangeRequest_SetRole{SetRole: ban}
+			return errorOf(admin.New(c.Client("mod")).PreviewChange(ctx, &adminpb.PreviewChangeRequest{Change: change}))
+		}
+		assert.NoError(t, previewBan("eve"))
+		assert.IsError(t, previewBan("newcomer"), client.ErrNotAllowed)
+		assert.Zero(t, must.Get(app.ListAccounts(ctx, &adminpb.ListAccountsRequest{Pattern: "newcomer"})).Accounts)
+	})
+}
+
 // TestModeration_CalmRoom: a moderator removes a flood and turns on the slow
 // mode, and a member reports what the author has deleted.
 func TestModeration_CalmRoom(t *testing.T) {

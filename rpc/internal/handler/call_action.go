@@ -10,6 +10,7 @@ import (
 	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/internal/base/grpcerr"
 	"example.com/chat/internal/state"
+	"example.com/chat/rpc/adminpb"
 	"example.com/chat/rpc/chatpb"
 )
 
@@ -133,6 +134,9 @@ func (s *Service) callAuthorizer(ctx context.Context, a Action) error {
 // newAction returns the Action that describes a request.
 func (s *Service) newAction(ctx context.Context, method string, req any) (Action, error) {
 	a := Action{Method: method, Request: withoutSecrets(req).(proto.Message)}
+	if r, ok := req.(*adminpb.PreviewChangeRequest); ok { // it has the room and the user of its change
+		req = previewedChange(r)
+	}
 	if r, ok := req.(interface{ GetRoomId() string }); ok {
 		a.RoomID = r.GetRoomId()
 	}
