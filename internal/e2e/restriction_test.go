@@ -164,6 +164,28 @@ func TestRestrictions_RestoreAndMove(t *testing.T) {
 	})
 }
 
+// TestModeration_WrongClock: a deletion in several steps takes none of them if
+// the last one, which has the operation ID, would be rejected for its time.
+func TestModeration_WrongClock(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx := t.Context()
+		app := chattest.New(t, 1, withBackend(nil)...).Leader().Admin()
+		world := newWorld(t, app)
+		for _, to := range []client.Target{client.ToRoom(world), client.ToThread(world, 1)} {
+			must.Get(app.PostAs(ctx, "eve", to, client.Draft{Text: "spam"}))
+		}
+
+		_, err := app.DeleteMessages(ctx, &adminpb.DeleteMessagesRequest{
+			OperationId: operationIDAt(time.Now().Add(time.Hour)),
+			RoomId:      world,
+			User:        "eve",
+			MaxAge:      durationpb.New(time.Hour),
+		})
+		assert.IsError(t, err, client.ErrOperationFromFuture)
+		assert.Equal(t, 2, must.Get(app.DeleteRecent(ctx, world, "eve", time.Hour)))
+	})
+}
+
 // TestModeration_DeniedPreview: the Authorizer learns the room and the user of an
 // operator's preview, and a denied preview creates no account.
 func TestModeration_DeniedPreview(t *testing.T) {

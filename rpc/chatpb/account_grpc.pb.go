@@ -418,7 +418,8 @@ type AccountServiceClient interface {
 	GetOperation(ctx context.Context, in *GetOperationRequest, opts ...grpc.CallOption) (*GetOperationResponse, error)
 	// CancelOperation uses up an operation ID, unless its call has taken effect. So
 	// the outcome is final, and never OPEN. A request that is still on its way then
-	// fails with OPERATION_MISMATCH.
+	// fails with OPERATION_MISMATCH. DeleteMessages with user works in steps, and
+	// may have taken some of them.
 	//
 	// Callers: users. The application is not asked.
 	//
@@ -993,7 +994,8 @@ type AccountServiceServer interface {
 	GetOperation(context.Context, *GetOperationRequest) (*GetOperationResponse, error)
 	// CancelOperation uses up an operation ID, unless its call has taken effect. So
 	// the outcome is final, and never OPEN. A request that is still on its way then
-	// fails with OPERATION_MISMATCH.
+	// fails with OPERATION_MISMATCH. DeleteMessages with user works in steps, and
+	// may have taken some of them.
 	//
 	// Callers: users. The application is not asked.
 	//

@@ -885,7 +885,8 @@ paths:
       summary: |-
         CancelOperation uses up an operation ID, unless its call has taken effect. So
         the outcome is final, and never OPEN. A request that is still on its way then
-        fails with OPERATION_MISMATCH.
+        fails with OPERATION_MISMATCH. DeleteMessages with user works in steps, and
+        may have taken some of them.
       description: |-
         Callers: users. The application is not asked.
 

@@ -3,11 +3,13 @@ package handler
 import (
 	"cmp"
 	"context"
+	"errors"
 	"math"
 
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/durationpb"
 
+	"example.com/chat/internal/base/chaterr"
 	"example.com/chat/internal/base/grpcerr"
 	"example.com/chat/internal/state"
 )
@@ -114,6 +116,10 @@ func (s *Service) findRecent(
 		if isDecided, err = wasCarriedOut(ctx, v, r); isDecided || err != nil {
 			return err
 		}
+		if err := s.checkOperationTime(v, request); err != nil {
+			return err
+		}
+
 		moderator := uint64(state.Host)
 		if !isAdminCall {
 			moderator = request.Account
@@ -125,4 +131,15 @@ func (s *Service) findRecent(
 		return err
 	})
 	return batches, isDecided, err
+}
+
+// checkOperationTime returns an error if the state would reject a command for the
+// time in its operation ID. The steps before the last have no ID, and would
+// otherwise take effect.
+func (s *Service) checkOperationTime(v *state.View, c *state.Command) error {
+	err := v.DryRun(c, v.Level(), s.nowMS())
+	if errors.Is(err, chaterr.ErrOperationTooOld) || errors.Is(err, chaterr.ErrOperationFromFuture) {
+		return err
+	}
+	return nil
 }

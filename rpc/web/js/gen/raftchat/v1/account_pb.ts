@@ -1957,7 +1957,8 @@ export const AccountService: GenService<{
   /**
    * CancelOperation uses up an operation ID, unless its call has taken effect. So
    * the outcome is final, and never OPEN. A request that is still on its way then
-   * fails with OPERATION_MISMATCH.
+   * fails with OPERATION_MISMATCH. DeleteMessages with user works in steps, and
+   * may have taken some of them.
    *
    * Callers: users. The application is not asked.
    *
