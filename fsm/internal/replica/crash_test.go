@@ -33,6 +33,7 @@ type crashHistory struct {
 	votes       map[castVote]bool
 	stateHashes map[uint64][32]byte // by index of their last command
 	lastCommand []uint64            // by index of an entry, the last command up to it
+	formation   uint64              // index of the command that gives the cluster its ID; others can precede it
 }
 
 // recordHistory runs a machine that executes commands, takes snapshots,
@@ -98,6 +99,9 @@ func (h *crashHistory) computeStates(t *testing.T) {
 			f.Apply(h.entries[i])
 		}
 		h.lastCommand[i] = f.Applied()
+		if h.formation == 0 && f.ClusterID() != "" {
+			h.formation = i
+		}
 		assert.NoError(t, f.Close())
 
 		sum, err := hashStateIn(on, dataRoot)
@@ -153,7 +157,7 @@ func (h *crashHistory) checkRestart(t *testing.T, c *powerLoss) {
 	}
 
 	want := h.lastCommand[p.initialContents.last]
-	if want < h.formationIndex() { // the cluster was not formed yet, so the node forms it again
+	if want < h.formation { // the cluster was not formed yet, so the node forms it again
 		return
 	}
 	if applied != want || applied < c.acknowledged {
@@ -162,17 +166,6 @@ func (h *crashHistory) checkRestart(t *testing.T, c *powerLoss) {
 	if sum, err := hashState(m.fs); err != nil || sum != h.stateHashes[want] {
 		t.Errorf("the state is not that of the log: %v", err)
 	}
-}
-
-// formationIndex returns the index of the first command, which gives the
-// cluster its ID.
-func (h *crashHistory) formationIndex() uint64 {
-	for i, last := range h.lastCommand {
-		if last > 0 {
-			return uint64(i)
-		}
-	}
-	return 0
 }
 
 func sameContents(a, b logContents) bool {
