@@ -133,14 +133,17 @@ func (m *model) postMessage(p *PostMessage, r *Result) fsmpb.Reason {
 		return fsmpb.Reason_REASON_NO_SUCH_USER
 	case room == nil || room.deleted || room.top().deleted:
 		return fsmpb.Reason_REASON_NO_SUCH_ROOM
-	case m.isBotOfDeletedUser(room, sender):
-		return fsmpb.Reason_REASON_NO_SUCH_USER
 	}
 
-	if seq := p.Message.ThreadRoot; seq != 0 {
-		if reason := m.openAnyThread(room, seq, sender, r); reason != 0 {
-			return reason
-		}
+	root := p.Message.ThreadRoot
+	if reason := m.checkAnyRoot(room, root); reason != 0 {
+		return reason
+	}
+	if m.isBotOfDeletedUser(room, sender) {
+		return fsmpb.Reason_REASON_NO_SUCH_USER
+	}
+	if root != 0 {
+		r.Room = m.openAnyThread(room, root, sender)
 		room = m.rooms[r.Room]
 	}
 
@@ -178,33 +181,43 @@ func (m *model) isBotOfDeletedUser(room *modelRoom, bot uint64) bool {
 	return false
 }
 
-// openAnyThread sets r.Room to the thread of a message, which may be new.
-func (m *model) openAnyThread(room *modelRoom, seq, sender uint64, r *Result) fsmpb.Reason {
-	if seq > uint64(len(room.messages)) {
-		return fsmpb.Reason_REASON_NO_SUCH_MESSAGE
-	}
-
-	root := &room.messages[seq-1]
+// checkAnyRoot returns why the application cannot reply to a message. The number
+// 0 stands for the room itself.
+func (m *model) checkAnyRoot(room *modelRoom, seq uint64) fsmpb.Reason {
 	switch {
-	case root.thread != 0 && !m.rooms[root.thread].deleted:
+	case seq == 0:
+	case seq > uint64(len(room.messages)):
+		return fsmpb.Reason_REASON_NO_SUCH_MESSAGE
+	case m.hasThread(&room.messages[seq-1]):
 	case seq < room.first:
 		return fsmpb.Reason_REASON_NO_SUCH_MESSAGE
 	case room.parent != nil:
 		return fsmpb.Reason_REASON_INVALID
-	case root.deleted:
+	case room.messages[seq-1].deleted:
 		return fsmpb.Reason_REASON_NO_SUCH_MESSAGE
-	default:
-		root.thread = m.newRoom(Thread)
-		thread := m.rooms[root.thread]
-		thread.parent = room
-		thread.rootSeq = seq
-		if !m.sender(root).blocks[sender] {
-			thread.addFollowers(0, root.sender)
-		}
+	}
+	return 0
+}
+
+func (m *model) hasThread(root *modelMessage) bool {
+	return root.thread != 0 && !m.rooms[root.thread].deleted
+}
+
+// openAnyThread returns the thread of a message, which may be new.
+func (m *model) openAnyThread(room *modelRoom, seq, sender uint64) uint64 {
+	root := &room.messages[seq-1]
+	if m.hasThread(root) {
+		return root.thread
 	}
 
-	r.Room = root.thread
-	return 0
+	root.thread = m.newRoom(Thread)
+	thread := m.rooms[root.thread]
+	thread.parent = room
+	thread.rootSeq = seq
+	if !m.sender(root).blocks[sender] {
+		thread.addFollowers(0, root.sender)
+	}
+	return root.thread
 }
 
 func (m *model) updatePost(p *UpdateMessage, r *Result) fsmpb.Reason {
