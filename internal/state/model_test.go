@@ -590,7 +590,7 @@ func (m *model) markServers(ids []string, mark func(id string)) fsmpb.Reason {
 // TestModel applies random commands of all kinds, with retries, and compares
 // results and views with the model.
 func TestModel(t *testing.T) {
-	seeds := randomized.Seeds{Count: heavy.Choose(5, 300), Regressions: []uint64{42, 46, 180, 270110500038}}
+	seeds := randomized.Seeds{Count: heavy.Choose(5, 300), Regressions: []uint64{42, 46, 180, 270110500038, 270110500088}}
 	randomized.Run(t, seeds, func(t *testing.T, seed uint64) {
 		limitActiveRooms(t, int(seed%3))
 		limitMemberEvents(t, seed%2*2)
@@ -604,7 +604,7 @@ func TestModel(t *testing.T) {
 			if p, ok := payload.(interface{ GetRoom() uint64 }); ok && account == 0 && m.isInDeletedRoom(p.GetRoom()) {
 				continue // the model does not know the steps of CleanRoom
 			}
-			if m.namesFileOfDeletedRoom(payload) {
+			if m.namesFileBeforeCleanup(payload) {
 				continue // the same
 			}
 			if p, ok := payload.(*AdminDeleteMessages); ok && m.mayBeStoredForSinks(p.Room, p.Seqs[0]) {

@@ -52,7 +52,9 @@ func (m *model) ownFile(account uint64, id string) *modelFile {
 	return f
 }
 
-func (m *model) namesFileOfDeletedRoom(payload proto.Message) bool {
+// namesFileBeforeCleanup reports whether a command names a file whose place is
+// gone, but may still be stored.
+func (m *model) namesFileBeforeCleanup(payload proto.Message) bool {
 	text := fmt.Sprint(payload)
 	for id := range m.files {
 		if !strings.Contains(text, id) {
@@ -60,6 +62,13 @@ func (m *model) namesFileOfDeletedRoom(payload proto.Message) bool {
 		}
 		if p, _ := m.placeOf(id); p.room != nil && p.room.top().deleted {
 			return true
+		}
+		for roomID, room := range m.rooms {
+			for i, msg := range room.messages {
+				if (slices.Contains(msg.files, id) || msg.hasVersionWith(id)) && m.mayBeStoredForSinks(roomID, uint64(i+1)) {
+					return true
+				}
+			}
 		}
 	}
 	return false
