@@ -590,7 +590,8 @@ func (m *model) markServers(ids []string, mark func(id string)) fsmpb.Reason {
 // TestModel applies random commands of all kinds, with retries, and compares
 // results and views with the model.
 func TestModel(t *testing.T) {
-	seeds := randomized.Seeds{Count: heavy.Choose(5, 300), Regressions: []uint64{42, 46, 180, 270110500038, 270110500088}}
+	regressions := []uint64{42, 46, 180, 270110500038, 270110500088, 270110500366, 270110600302}
+	seeds := randomized.Seeds{Count: heavy.Choose(5, 300), Regressions: regressions}
 	randomized.Run(t, seeds, func(t *testing.T, seed uint64) {
 		limitActiveRooms(t, int(seed%3))
 		limitMemberEvents(t, seed%2*2)

@@ -95,10 +95,7 @@ func (m *model) ensureRoom(p *EnsureRoom, r *Result) fsmpb.Reason {
 		}
 
 		read := max(0, len(room.messages)-int(p.Unread))
-		for read < len(room.messages) && room.messages[read].importKey != 0 {
-			read++ // imported messages are never unread
-		}
-		room.members[account].markRead(uint64(read))
+		room.members[account].markRead(room.skipImported(uint64(read)))
 		for _, thread := range m.rooms {
 			if thread.parent == room && thread.member(account).role != RoleNone {
 				thread.member(account).markRead(uint64(len(thread.messages)))

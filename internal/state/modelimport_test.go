@@ -8,6 +8,14 @@ import (
 	"example.com/chat/internal/state/fsmpb"
 )
 
+// skipImported moves a read marker past imported messages, which are never unread.
+func (r *modelRoom) skipImported(read uint64) uint64 {
+	for read < uint64(len(r.messages)) && r.messages[read].importKey != 0 {
+		read++
+	}
+	return read
+}
+
 // findImported returns the room or thread that has the message with a key.
 func (m *model) findImported(room *modelRoom, key uint64) (in *modelRoom, seq uint64) {
 	for _, r := range m.rooms {

@@ -38,7 +38,7 @@ func (r *modelRoom) addFollowers(read uint64, accounts ...uint64) {
 			m.role = RoleMember
 			m.level = 0
 			m.hasFollowed = true
-			m.markRead(read)
+			m.markRead(r.skipImported(read))
 		}
 	}
 }

@@ -111,13 +111,19 @@ func (m *model) checkStreams(h *harness, v *View) {
 }
 
 // completeMessages returns an event for each message that was sent complete, or
-// has ended. The event of a sink comes directly after the end.
+// has ended. The event of a sink comes directly after the end. It omits the
+// messages that the deletion of their room has ended; see isEndedByDeletion.
 func completeMessages(events []Event) (complete []Event) {
 	isOpen := map[[2]uint64]bool{}
+	isDeleted := map[uint64]bool{}
 	for _, e := range events {
 		m := messageOf(e)
 		id := [2]uint64{e.Room, e.Seq}
+		room, _ := e.Object.(Room)
 		switch {
+		case room.DeleteTimeMS != 0:
+			isDeleted[e.Room] = true
+		case isDeleted[e.Room] || isDeleted[e.Parent]: // an erasure can still change its messages
 		case e.Kind == MessageSent && m.StreamState == StreamOpen:
 			isOpen[id] = true
 		case e.Kind == MessageSent:
