@@ -562,7 +562,7 @@ func (m *model) changeAccount(actor Actor, payload proto.Message, r *Result) fsm
 		if p.Erase {
 			delete(m.erasable, a.name)
 		}
-		*a = modelAccount{deleted: true, hostSession: m.newID()}
+		*a = modelAccount{deleted: true, kind: a.kind, hostSession: m.newID()}
 		for _, room := range m.rooms {
 			if !room.isDirect() && room.parent == nil {
 				room.dismiss(actor.Account)
@@ -590,7 +590,7 @@ func (m *model) markServers(ids []string, mark func(id string)) fsmpb.Reason {
 // TestModel applies random commands of all kinds, with retries, and compares
 // results and views with the model.
 func TestModel(t *testing.T) {
-	regressions := []uint64{42, 46, 180, 270110500038, 270110500088, 270110500366, 270110600302}
+	regressions := []uint64{42, 46, 180, 270110500038, 270110500088, 270110500366, 270110500562, 270110600302, 270110700205}
 	seeds := randomized.Seeds{Count: heavy.Choose(5, 300), Regressions: regressions}
 	randomized.Run(t, seeds, func(t *testing.T, seed uint64) {
 		limitActiveRooms(t, int(seed%3))

@@ -412,7 +412,7 @@ func (m *model) changeRoom(account uint64, payload proto.Message, r *Result) fsm
 		if p.ReplyTo != 0 && m.accounts[account].kind == Bot {
 			question := room.messages[p.ReplyTo-1]
 			asker := cmp.Or(question.requester, question.sender)
-			if a := m.accounts[asker]; a != nil && a.deleted {
+			if a := m.accounts[asker]; a != nil && a.deleted && a.kind != Bot {
 				return fsmpb.Reason_REASON_NO_SUCH_USER
 			}
 		}
