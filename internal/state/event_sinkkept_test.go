@@ -232,7 +232,7 @@ func TestSinkEvents_Complete(t *testing.T) {
 				}
 			}
 		}
-		for _, e := range completeMessages(h.events) {
+		for _, e := range h.completeMessages() {
 			want = append(want, e.Position)
 		}
 		assert.Equal(t, want, got)

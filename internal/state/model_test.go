@@ -590,7 +590,7 @@ func (m *model) markServers(ids []string, mark func(id string)) fsmpb.Reason {
 // TestModel applies random commands of all kinds, with retries, and compares
 // results and views with the model.
 func TestModel(t *testing.T) {
-	regressions := []uint64{42, 46, 180, 270110500038, 270110500088, 270110500366, 270110500562, 270110600302, 270110700205}
+	regressions := []uint64{42, 46, 180, 270110500038, 270110500088, 270110500366, 270110500562, 270110500666, 270110600302, 270110700205}
 	seeds := randomized.Seeds{Count: heavy.Choose(5, 300), Regressions: regressions}
 	randomized.Run(t, seeds, func(t *testing.T, seed uint64) {
 		limitActiveRooms(t, int(seed%3))

@@ -63,7 +63,7 @@ func (h *harness) isEndedByDeletion(e SinkEvent) bool {
 	}
 
 	hasEnded := func(end Event) bool { return end.Room == e.Room && end.Seq == e.Seq }
-	return !slices.ContainsFunc(completeMessages(h.events), hasEnded)
+	return !slices.ContainsFunc(h.completeMessages(), hasEnded)
 }
 
 // checkSinks checks the gaps and the new messages that wait for each sink, and
@@ -79,7 +79,7 @@ func (m *model) checkSinks(h *harness, v *View) {
 		if s.active && s.gap {
 			want = append(want, s.position)
 		}
-		for _, e := range completeMessages(h.events) {
+		for _, e := range h.completeMessages() {
 			if s.active && e.After(s.position) {
 				want = append(want, e.Position)
 			}

@@ -1,6 +1,7 @@
 package state
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"testing"
@@ -8,6 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"example.com/chat/internal/dev/heavy"
+	"example.com/chat/internal/dev/must"
 	"example.com/chat/internal/dev/randomized"
 	"example.com/chat/internal/state/fsmpb"
 	"example.com/chat/internal/state/statetest"
@@ -113,22 +115,27 @@ func (m *model) checkStreams(h *harness, v *View) {
 // completeMessages returns an event for each message that was sent complete, or
 // has ended. The event of a sink comes directly after the end. It omits the
 // messages that the deletion of their room has ended; see isEndedByDeletion.
-func completeMessages(events []Event) (complete []Event) {
+func (h *harness) completeMessages() (complete []Event) {
+	v := must.Get(h.state.NewView(func() {}))
+	defer func() { must.Do(v.Close()) }()
+
+	// An erasure can still change the messages of a deleted room.
+	isAfterDeletion := func(e Event) bool {
+		rec := v.room(e.Room)
+		deletedMS := cmp.Or(rec.GetDeleteTimeMs(), v.parentOf(rec).GetDeleteTimeMs())
+		return deletedMS != 0 && e.TimeMS > deletedMS
+	}
+
 	isOpen := map[[2]uint64]bool{}
-	isDeleted := map[uint64]bool{}
-	for _, e := range events {
+	for _, e := range h.events {
 		m := messageOf(e)
 		id := [2]uint64{e.Room, e.Seq}
-		room, _ := e.Object.(Room)
 		switch {
-		case room.DeleteTimeMS != 0:
-			isDeleted[e.Room] = true
-		case isDeleted[e.Room] || isDeleted[e.Parent]: // an erasure can still change its messages
 		case e.Kind == MessageSent && m.StreamState == StreamOpen:
 			isOpen[id] = true
 		case e.Kind == MessageSent:
 			complete = append(complete, e)
-		case e.Kind == MessageChanged && isOpen[id] && m.StreamState != StreamOpen && m.DeleteTimeMS == 0:
+		case e.Kind == MessageChanged && isOpen[id] && m.StreamState != StreamOpen && m.DeleteTimeMS == 0 && !isAfterDeletion(e):
 			isOpen[id] = false
 			e.Number++
 			complete = append(complete, e)
