@@ -175,13 +175,18 @@ func TestModeration_WrongClock(t *testing.T) {
 			must.Get(app.PostAs(ctx, "eve", to, client.Draft{Text: "spam"}))
 		}
 
-		_, err := app.DeleteMessages(ctx, &adminpb.DeleteMessagesRequest{
-			OperationId: operationIDAt(time.Now().Add(time.Hour)),
-			RoomId:      world,
-			User:        "eve",
-			MaxAge:      durationpb.New(time.Hour),
-		})
-		assert.IsError(t, err, client.ErrOperationFromFuture)
+		for offset, want := range map[time.Duration]error{
+			time.Hour:       client.ErrOperationFromFuture,
+			-25 * time.Hour: client.ErrOperationTooOld,
+		} {
+			_, err := app.DeleteMessages(ctx, &adminpb.DeleteMessagesRequest{
+				OperationId: operationIDAt(time.Now().Add(offset)),
+				RoomId:      world,
+				User:        "eve",
+				MaxAge:      durationpb.New(time.Hour),
+			})
+			assert.IsError(t, err, want)
+		}
 		assert.Equal(t, 2, must.Get(app.DeleteRecent(ctx, world, "eve", time.Hour)))
 	})
 }
