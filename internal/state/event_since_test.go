@@ -219,8 +219,11 @@ func storeMessage(objects map[string]string, e Event) {
 	m := messageOf(e)
 	objects[fmt.Sprint("thread ", e.Seq)] = fmt.Sprint(m.Thread, m.ThreadReplies, m.ThreadReplyTimeMS)
 
-	m.Position, m.Room = Position{}, 0
-	m.Thread, m.ThreadReplies, m.ThreadReplyTimeMS = 0, 0, 0
+	m.Position = Position{}
+	m.Room = 0
+	m.Thread = 0
+	m.ThreadReplies = 0
+	m.ThreadReplyTimeMS = 0
 	objects[fmt.Sprint("message ", e.Seq)] = fmt.Sprint(m)
 }
 

@@ -324,18 +324,18 @@ func TestRestrict_LateAfterSetRole(t *testing.T) {
 	assert.NoError(t, Err(r.apply(r.alice, lateRepeat, ban("eve"))), "it undoes nothing")
 }
 
-// TestRestrict_LiftOfStranger: a lift that finds nothing still stops an older
+// TestRestrict_LiftOfNonMember: a lift that finds nothing still stops an older
 // restriction, but does not show the room to its user.
-func TestRestrict_LiftOfStranger(t *testing.T) {
+func TestRestrict_LiftOfNonMember(t *testing.T) {
 	for _, kind := range []RestrictionKind{Mute, Ban} {
 		r := newTeam(t)
-		stranger := r.addUser("stranger")
-		knowsRoom := func() bool { return must.Get(r.newView().KnowsRoom(stranger.Account, r.room)) }
-		restrict := &AdminRestrict{Restrict: r.restriction(kind, "stranger", 10)}
+		bob := r.addUser("bob")
+		knowsRoom := func() bool { return must.Get(r.newView().KnowsRoom(bob.Account, r.room)) }
+		restrict := &AdminRestrict{Restrict: r.restriction(kind, "bob", 10)}
 
 		late := r.newULID()
 		r.nowMS += minuteMS
-		r.mustApply(Actor{}, &AdminRestrict{Restrict: r.lift(kind, "stranger")})
+		r.mustApply(Actor{}, &AdminRestrict{Restrict: r.lift(kind, "bob")})
 		r.checkRejected(Actor{}, late, restrict, chaterr.ErrOperationTooOld)
 		assert.False(t, knowsRoom())
 
